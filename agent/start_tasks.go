@@ -175,6 +175,7 @@ func (a *Agent) workerConfig() worker.Config {
 	// The inputs and outputs of tasks.
 	cfg.Open = a.contents.Fetch
 	cfg.Cache = a.contents.Cache(a.home.Path("blobs"))
+	cfg.IsPinned = a.contents.Blobs.IsPinned
 	cfg.Budget = a.budget
 	if a.cfg.onRealNetwork() {
 		cfg.Descriptors = host.Descriptors{}

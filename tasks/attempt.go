@@ -47,6 +47,12 @@ type Attempt struct {
 
 	// Open opens a blob that the task refers to, and downloads it first if necessary.
 	Open func(context.Context, *Content) (io.ReadCloser, error)
+	// IsPinned reports whether a blob is on this host and can't be evicted, so that it needs no further
+	// disk space. It may be nil.
+	IsPinned func(hash string) bool
+	// HasSpace reports that the inputs fit on the disk, so that the worker downloads them all without
+	// waiting for calls of Open. It may be nil.
+	HasSpace func()
 	// Keep moves or copies the file at path into the worker's store, and returns the Content to put
 	// in the Outcome.
 	Keep func(path string) (Content, error)
@@ -68,7 +74,7 @@ type Attempt struct {
 	// not be running then.
 	Preparing func(step string)
 	// Waiting reports that the attempt is waiting for a resource of its worker, as in "waits for
-	// disk space". This counts as a step of Preparing, but a call with "" returns to the previous
+	// a free copy". This counts as a step of Preparing, but a call with "" returns to the previous
 	// step. Waiting is set for programs that have blobs as inputs, or a Setup, Image, Checkpoint or
 	// Project. It may be nil otherwise.
 	Waiting func(step string)
@@ -100,10 +106,6 @@ type Postponement struct {
 	Step  string          // shown in the task's status, as with Attempt.Preparing
 	Ready <-chan struct{} // closed when the attempt should begin again
 	End   func()          // called when the attempt has ended, whether or not it began again
-
-	// ForSpace is true if the attempt waits for disk space, and false if it waits for another task
-	// to free its project's path.
-	ForSpace bool
 }
 
 // StopReason says why a task is stopped, and so determines which signals its process gets. Programs

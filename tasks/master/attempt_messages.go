@@ -221,6 +221,12 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 		return
 	}
 
+	if o.Cause.Is(tasks.CauseNoSpace) && t.Stop == 0 {
+		a.handleNoSpace()
+		t.run.attempts.ack(t, l, a.key(), weigh(o))
+		return
+	}
+
 	if moved := a.handleMove(o); moved {
 		t.run.attempts.ack(t, l, a.key(), weigh(o))
 		return

@@ -99,11 +99,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	}
 
 	a.begin()
-	if report.AwaitsSpace {
-		m.sched.SetAsideForSpace(a.seat)
-	} else {
-		m.sched.SetAside(a.seat, report.Step != "" && report.Phase == tasks.PhasePath)
-	}
+	m.sched.SetAside(a.seat, report.Step != "" && report.Phase == tasks.PhasePath)
 
 	p := a.preparation()
 	if p != nil && p.link != l { // the worker sends the output again

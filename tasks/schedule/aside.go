@@ -1,52 +1,33 @@
 package schedule
 
-// A worker can set an attempt aside until the path of its project is free, or until its disk has space.
-// The attempt then takes no slot. The worker gets no more tasks of that run if they would probably
-// wait too: after one attempt waits for the path, or maxAsideForSpace attempts wait for space.
+// A worker can set an attempt aside until the path of its project is free. The attempt then takes no
+// slot, and the worker gets no more tasks of that run, because they would wait too.
 
-// maxAsideForSpace is above 1 so that one oversized input doesn't hold up the rest of its list.
-const maxAsideForSpace = 4
-
-// asideKey identifies the attempts of a run that wait on a worker for the same reason.
+// asideKey identifies the attempts of a run that wait on a worker.
 type asideKey struct {
 	group  *Group
 	worker *Worker
-	place  place
 }
 
 // SetAside records whether t's worker has set the attempt aside, without a slot, until the path of
-// its project is free. Passing false also undoes SetAsideForSpace.
+// its project is free.
 func (s *Scheduler) SetAside(t *Task, is bool) {
-	switch {
-	case is:
-		s.setAside(t, asideForPath)
-	case t.isAside():
-		s.setAside(t, elsewhere)
-	}
-}
-
-// SetAsideForSpace records that the worker of t has set its attempt aside until its disk has space.
-func (s *Scheduler) SetAsideForSpace(t *Task) { s.setAside(t, asideForSpace) }
-
-func (s *Scheduler) setAside(t *Task, to place) {
-	if t.place == to || t.Step == Ending {
+	if t.isAside() == is || t.Step == Ending {
 		return
 	}
 
 	w := t.Worker
-	if t.isAside() {
+	if is {
+		t.place = asideForPath
+		s.use(w, t, -1)
+		s.aside[asideKey{t.Group, w}]++
+		s.groupsAside[t.Group]++
+	} else {
 		s.use(w, t, 1)
-		countDown(s.aside, asideKey{t.Group, w, t.place})
+		t.place = elsewhere
+		countDown(s.aside, asideKey{t.Group, w})
 		countDown(s.groupsAside, t.Group)
 	}
-
-	t.place = to
-	if t.isAside() {
-		s.use(w, t, -1)
-		s.aside[asideKey{t.Group, w, t.place}]++
-		s.groupsAside[t.Group]++
-	}
-
 	s.Wake(w)
 }
 
@@ -62,10 +43,7 @@ func (s *Scheduler) hasRunAside(t *Task) bool {
 	return len(s.groupsAside) > 0 && s.groupsAside[t.Group] > 0
 }
 
-// hasRunAsideOn reports whether w has set so many attempts of t's run aside that it gets no more.
+// hasRunAsideOn reports whether w has set an attempt of t's run aside.
 func (s *Scheduler) hasRunAsideOn(t *Task, w *Worker) bool {
-	if len(s.aside) == 0 {
-		return false
-	}
-	return s.aside[asideKey{t.Group, w, asideForPath}] > 0 || s.aside[asideKey{t.Group, w, asideForSpace}] >= maxAsideForSpace
+	return len(s.aside) > 0 && s.aside[asideKey{t.Group, w}] > 0
 }

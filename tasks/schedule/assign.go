@@ -70,6 +70,7 @@ func (s *Scheduler) Replace(t, other *Task) bool {
 // Free frees the slots and resources of t's attempt, which has ended. The attempt stays on its
 // worker until Release is called.
 func (s *Scheduler) Free(t *Task) {
+	s.noteLeft(t)
 	s.SetAside(t, false)
 	s.use(t.Worker, t, -1)
 	s.Wake(t.Worker)
@@ -147,6 +148,7 @@ func (s *Scheduler) Release(t *Task) {
 		return
 	}
 
+	s.noteLeft(t)
 	s.SetAside(t, false)
 	if t.Step == Ending { // Free has already freed the slots
 		w.ending--
@@ -207,6 +209,11 @@ func (s *Scheduler) paused(w *Worker) bool {
 
 // mayRun reports whether w may run t, without checking whether it has free slots and resources.
 func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
+	return !w.awaitsSpace(t) && s.mayRunIfItFits(t, w)
+}
+
+// mayRunIfItFits is like mayRun, but ignores whether w has handed tasks back for lack of disk space.
+func (s *Scheduler) mayRunIfItFits(t *Task, w *Worker) bool {
 	if s.isSuspended(t) || s.hasRunAsideOn(t, w) || !s.isOpenFor(w, t.Class) {
 		return false
 	}
@@ -241,6 +248,8 @@ func (s *Scheduler) fill(w *Worker) {
 	case s.paused(w):
 		return
 	}
+
+	s.continueRound(w)
 
 	w.roomByOwner = s.needsRoomByOwner(w)
 	defer func() { w.roomByOwner = false }()
@@ -285,7 +294,7 @@ func (s *Scheduler) fill(w *Worker) {
 // fit and may overtake the waiting task.
 func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	next := s.nextBound(w)
-	if next != nil && (saving || s.leavesRoom(next, w)) {
+	if next != nil && (saving || s.leavesRoom(next, w) || w.awaitsSpace(next)) {
 		next = s.passingBound(w)
 	}
 
@@ -357,7 +366,7 @@ func (s *Scheduler) passingBound(w *Worker) *Task {
 	n := 0
 	for t := range w.queue.each() {
 		fits := w.Admits(t.Class) && w.hasRoom(t.Class) && !t.Class.sizeMismatch(w).Found()
-		if fits && s.mayPass(t, w) {
+		if fits && !w.awaitsSpace(t) && s.mayPass(t, w) {
 			return t
 		}
 		n++

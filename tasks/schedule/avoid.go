@@ -54,7 +54,7 @@ func (s *Scheduler) differs(t *Task) bool {
 	if s.isRunRestricted(t) && t.Class.key.group.IsZero() {
 		return true
 	}
-	hasOwnLimits := len(t.avoided)+len(s.lacking(t)) > 0 || s.copiesOf(t) != nil
+	hasOwnLimits := len(t.avoided)+len(s.lacking(t)) > 0 || s.copiesOf(t) != nil || len(s.shortOfSpace) > 0 && s.awaitsSpaceAnywhere(t)
 	return hasOwnLimits || s.isSuspended(t) || t.Group.Apart != nil || s.limitOf(t) != nil
 }
 

@@ -57,6 +57,7 @@
 //   - avoid.go, breaker.go: avoiding workers on which a task, or its program, fails.
 //   - bar.go: excluding workers that lack something which all tasks of a run need.
 //   - aside.go: attempts that wait at their worker without using a slot.
+//   - space.go: tasks that a worker has handed back for lack of disk space.
 //   - further.go: tasks with several attempts at once.
 //   - wait.go: explaining why a task waits.
 //

@@ -58,6 +58,9 @@ type Scheduler struct {
 	aside       map[asideKey]int
 	groupsAside map[*Group]int
 
+	shortOfSpace map[*Worker]struct{} // the workers that have handed tasks back
+	handedBack   *Task                // the seat of the last HandedBack, until it is released
+
 	announced announcer
 
 	badStep error // an invalid transition seen by Advance, for Check
@@ -81,8 +84,9 @@ func New() *Scheduler {
 		detached:  map[tasks.ID][]*Task{},
 		announced: announcer{of: map[*Task]*announcement{}},
 
-		aside:       map[asideKey]int{},
-		groupsAside: map[*Group]int{},
+		aside:        map[asideKey]int{},
+		groupsAside:  map[*Group]int{},
+		shortOfSpace: map[*Worker]struct{}{},
 	}
 }
 

@@ -43,4 +43,8 @@ func (s *Scheduler) Advance(t *Task, to Step) {
 		s.badStep = err
 	}
 	t.Step = to
+
+	if to == Started {
+		s.noteAnswer(t)
+	}
 }

@@ -81,7 +81,7 @@ func (s Stamp) Time() time.Time {
 // Queued reports whether t is in a queue.
 func (t *Task) Queued() bool { return t.place == inQueue }
 
-func (t *Task) isAside() bool { return t.place == asideForPath || t.place == asideForSpace }
+func (t *Task) isAside() bool { return t.place == asideForPath }
 
 // place says where a task waits. It is one byte, because a master may have millions of tasks.
 type place uint8
@@ -89,8 +89,7 @@ type place uint8
 const (
 	elsewhere place = iota
 	inQueue
-	asideForPath  // at its worker, until its project's path is free
-	asideForSpace // at its worker, until the disk has space
+	asideForPath // at its worker, until its project's path is free
 )
 
 // rank is the priority by which tasks are ordered. Tasks without a slot are first, because they never wait for one.

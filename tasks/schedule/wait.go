@@ -42,7 +42,7 @@ func (s *Scheduler) wait(t *Task) *tasks.Wait {
 		default:
 			n++
 			if shortage == nil {
-				shortage = c.shortageOn(w)
+				shortage = cmp.Or(w.spaceWait(t), c.shortageOn(w))
 			}
 		}
 	}
@@ -67,7 +67,7 @@ func (s *Scheduler) wait(t *Task) *tasks.Wait {
 
 // BoundWait returns the reason why the only worker that may run t has no room for it.
 func (s *Scheduler) BoundWait(t *Task) *tasks.Wait {
-	wait := cmp.Or(t.Class.shortageOn(t.Bound), t.Class.waitForSlots())
+	wait := cmp.Or(t.Bound.spaceWait(t), t.Class.shortageOn(t.Bound), t.Class.waitForSlots())
 	wait.Worker = t.Bound.Info.Name
 	wait.Bound = true
 	wait.Holders = s.SlotHolders(t)

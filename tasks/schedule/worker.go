@@ -55,6 +55,8 @@ type Worker struct {
 	ending   int                // how many of its tasks are at the step Ending
 	backlogs map[*Class]backlog // its unsent result files, by class
 
+	space spaceWaits
+
 	announced      int   // queued tasks that are announced to it
 	lastWithInputs *Task // the last task with inputs that was announced or assigned to it, until it leaves
 	overtaken      bool  // an announced task waited too long for it, so it gets no announcements until its next task
@@ -90,6 +92,7 @@ func (s *Scheduler) Remove(w *Worker) {
 	s.Changed(w)
 	s.forgetFailures(w)
 	s.clearSeats(w)
+	delete(s.shortOfSpace, w)
 	s.workers[w.index] = nil
 	delete(s.byID, w.ID)
 	w.index = -1

@@ -20,9 +20,6 @@ type Prospect struct {
 	// other steps.
 	ArrivedBytes, TotalBytes int64
 	Left                     time.Duration // the estimated time for the rest
-
-	// AwaitsSpace is true if the attempt has given up its slots until the disk has space for its files.
-	AwaitsSpace bool
 }
 
 // keyedProspect holds a Prospect, which is sent in its own frame just before the step that it
@@ -80,9 +77,6 @@ func appendPhase(b []byte, k Key, p Prospect) []byte {
 		b = binary.BigEndian.AppendUint64(b, uint64(max(n, 0)))
 	}
 	b = appendBytes(b, string(p.Phase))
-	if p.AwaitsSpace {
-		b = append(b, 1)
-	}
 	return end(b, at)
 }
 
@@ -97,7 +91,6 @@ func (l *Link) handlePhase(b []byte) bool {
 	p.TotalBytes = int64(d.u64())
 	p.Left = time.Duration(d.u64())
 	p.Phase = tasks.Phase(tasks.Line(tasks.Cut(d.text(), maxPhaseBytes)))
-	p.AwaitsSpace = len(d.b) > 0 && d.b[0] == 1
 	return !d.bad && min(p.ArrivedBytes, p.TotalBytes, int64(p.Left)) >= 0
 }
 

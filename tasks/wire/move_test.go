@@ -33,14 +33,3 @@ func TestSpeedFrameKeepsItsBytes(t *testing.T) {
 		t.Errorf("speed is %s, want %s", got, want)
 	}
 }
-
-func TestProspectCarriesWaitForSpace(t *testing.T) {
-	want := testProspect
-	want.AwaitsSpace = true
-
-	var l Link
-	l.handlePhase(appendPhase(nil, testKey(1), want)[headerBytes:])
-	if got := l.takeProspect(testKey(1)); got != want {
-		t.Errorf("the step got %+v, want %+v", got, want)
-	}
-}

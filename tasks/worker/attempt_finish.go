@@ -293,7 +293,8 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	}
 
 	logger := w.cfg.log()
-	if !logger.Enabled(context.Background(), slog.LevelInfo) {
+	isHandedBack := o.Cause.Is(tasks.CauseNoSpace) // this repeats while the task waits
+	if isHandedBack || !logger.Enabled(context.Background(), slog.LevelInfo) {
 		return
 	}
 

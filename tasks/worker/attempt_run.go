@@ -209,12 +209,16 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		Stderr:   (*stderr)(a),
 		Kill:     a.kill,
 		Timeout:  timeout,
+		IsPinned: w.cfg.IsPinned,
 	}
 	at.MayDecline = a.terms.MayDecline && !a.hasLiveInput()
 	at.SideBySide = a.isSideBySide
 
 	if p := a.preparation; p != nil {
 		at.Waiting = p.wait
+		if a.asksForInputs() {
+			at.HasSpace = a.fetchInputs
+		}
 		if !a.hasLiveInput() {
 			at.Postpone = p.postpone
 		}

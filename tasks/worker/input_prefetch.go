@@ -72,6 +72,20 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 	}
 }
 
+// asksForInputs reports whether the runner of a first checks the disk space, and then calls
+// fetchInputs through tasks.Attempt.HasSpace.
+func (a *attempt) asksForInputs() bool {
+	isProgram := a.task.Kind == tasks.Command || a.task.Kind == tasks.File
+	return isProgram && a.w.cfg.Budget != nil
+}
+
+// fetchInputs downloads the inputs of a running attempt in the background.
+func (a *attempt) fetchInputs() {
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+	a.w.wantInputsLocked(a, prefetch.Running)
+}
+
 // forgetInputsLocked tells the prefetcher that the inputs of a are no longer needed, because a has
 // ended or will not start.
 func (w *Worker) forgetInputsLocked(a *attempt) {

@@ -222,7 +222,6 @@ func (p *preparation) sendLocked(l *wire.Link) {
 	}
 
 	report.Movable = !p.a.hasLiveInput()
-	report.AwaitsSpace = p.step != "" && p.a.aside != nil && p.a.aside.ForSpace
 	l.SendPreparing(p.a.key, report)
 }
 

@@ -63,7 +63,9 @@ func (w *Worker) rejectQueuedLocked(a *attempt, code tasks.Code, why string) {
 func (w *Worker) enterLocked(a *attempt) (starts bool) {
 	w.holders++
 	w.takeSlotsLocked(a)
-	w.wantInputsLocked(a, prefetch.Running)
+	if !a.asksForInputs() {
+		w.wantInputsLocked(a, prefetch.Running)
+	}
 
 	if !a.atMostOnce {
 		w.readyLocked(a)

@@ -9,7 +9,7 @@ import (
 )
 
 // A runner can postpone its attempt, see tasks.Attempt.Postpone. The attempt stays with this worker, but gives up its slots and
-// resources until it is ready. Its master sees tasks.PhasePath or wire.Prospect.AwaitsSpace, and offers other tasks for those slots.
+// resources until it is ready. Its master sees tasks.PhasePath, and offers other tasks for those slots.
 
 // postponement is the state of an attempt that has temporarily given up its slots. Its fields are
 // constant.
@@ -43,9 +43,7 @@ func (p *preparation) postpone(request *tasks.Postponement) {
 	p.postponed = &postponement{Postponement: request, resumed: make(chan struct{})}
 	p.a.w.stepAside(p.a, p.postponed)
 
-	if !request.ForSpace {
-		p.enter(tasks.PhasePath)
-	}
+	p.enter(tasks.PhasePath)
 	p.report(request.Step)
 }
 

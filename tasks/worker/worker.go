@@ -135,6 +135,8 @@ type Config struct {
 	// Cache is where Open stores the blobs that it has fetched. If it is set, inputs are prefetched
 	// before their attempts run. Default: none.
 	Cache prefetch.Cache
+	// IsPinned is passed on as tasks.Attempt.IsPinned. Default: none.
+	IsPinned func(hash string) bool
 	// Budget manages disk space. It keeps the files that the tasks of a job share, and frees space
 	// for attempts. Default: none.
 	Budget *budget.Budget

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // On a host with many slots, all the tasks of a job ask for a copy of their files at the same
-// moment. Admission makes each of them wait until it can reuse an idle directory, or until the disk
-// has space for a new one and only a few others are being filled.
+// moment. Admission makes each of them wait until it can reuse an idle directory, or until only a
+// few others are being filled. Each of them has claimed its disk space before (admission_space.go).
 
 const (
 	// minPacedWeight is the size of the smallest copy that has to wait for its turn to be filled.
@@ -29,15 +30,16 @@ const (
 	// one at a time, each after a pause of shortTaskPause times the duration of a fill.
 	shortTaskPause = 4
 
-	// reviewInterval is how often waiting attempts are checked when nothing else prompts a check,
-	// because other programs free disk space too.
+	// reviewInterval is how often waiting attempts are checked when nothing else prompts a check.
 	reviewInterval = 200 * time.Millisecond
 )
 
-// The reasons for waiting, as in "n2 is waiting for disk space for the task's files".
 const (
-	waitsForSpace = "is waiting for disk space for the task's files"
-	waitsForTurn  = "is waiting for a free copy of the task's files"
+	// waitsForTurn is the status of a waiting attempt, as in "n2 is waiting for ...".
+	waitsForTurn = "is waiting for a free copy of the task's files"
+
+	// reportDelay keeps short waits out of the status.
+	reportDelay = 250 * time.Millisecond
 )
 
 // maxFills returns how many large directories are filled at once.
@@ -45,18 +47,16 @@ func maxFills() int { return min(max(2, runtime.NumCPU()/8), 8) }
 
 // Request describes the directory that an attempt needs.
 type Request struct {
-	Job   Job
-	Plan  *Plan // nil if the attempt writes its inputs into a directory of its own
-	Bytes int64 // size of the inputs; used only if Plan is nil
+	Job  Job
+	Plan *Plan // nil if the attempt writes its inputs into a directory of its own
 
-	// Attempt is the attempt that needs the directory. The cache doesn't use it after Admit has
-	// returned.
-	Attempt *tasks.Attempt
+	// Need is what the attempt has claimed. Admit raises the claim if the plan needs more. The cache
+	// doesn't use Need.Attempt after Admit has returned.
+	Need
 
-	// These fields choose what happens if the disk lacks space. By default, the attempt waits and
-	// keeps its slots.
-	MayPostpone bool // give up the slots through Attempt.Postpone; Admit later returns ErrPostponed
-	IsOptional  bool // don't wait; Admit returns ErrNoSpace
+	// IsAhead says that the attempt fills the directory in advance, and will ask for it again. Its
+	// claim stays as it is.
+	IsAhead bool
 }
 
 // Pass is an attempt's permission, granted by Admit, to fill a directory.
@@ -65,14 +65,13 @@ type Pass struct {
 	// already removed, or else a new directory. It is nil if the request had no Plan.
 	Dir *Dir
 
-	gate  *gate
-	job   Job
-	owner attemptID
-	bytes int64 // the size of the directory
-	order int   // requests are numbered as they arrive
+	gate    *gate
+	job     Job
+	owner   attemptID
+	bytes   int64 // the size of the directory
+	isAhead bool
 
 	// guarded by gate.mu
-	reserved int64     // bytes that are still to be written
 	turn     time.Time // when its turn to fill began, or zero if it didn't need a turn
 	filledAt time.Time
 }
@@ -82,28 +81,22 @@ type attemptID struct {
 	n    uint32
 }
 
+func idOf(a *tasks.Attempt) attemptID { return attemptID{a.ID, a.N} }
+
 // gate decides when attempts get their directories. It tracks the attempts that are waiting for a
 // directory and the ones that are using one. Lock gate.mu before Cache.mu.
 type gate struct {
 	cache    *Cache
 	maxFills int
 
-	mu       sync.Mutex
-	waiting  []*waiter // the oldest first
-	filling  []*Pass
-	users    map[attemptID]*user // the running attempts
-	jobs     map[Job]*jobCopies
-	arrivals int         // number of requests so far, for Pass.order
-	movedAt  time.Time   // when the queue last made progress (noteMoveLocked)
-	timer    *time.Timer // reviews the waiting attempts; nil if there are none
+	mu      sync.Mutex
+	waiting []*waiter // the oldest first
+	filling []*Pass
+	claims  map[attemptID]*claim // of the running attempts
+	jobs    map[Job]*jobCopies
+	timer   *time.Timer // reviews the waiting attempts; nil if there are none
 
 	obsolete []*originals // no longer needed; unlock removes them
-}
-
-// user is a running attempt that has one or more passes.
-type user struct {
-	passes int
-	newest *Pass
 }
 
 // unlock releases the gate's lock, and then removes the files that no job needs any more.
@@ -133,32 +126,110 @@ type jobCopies struct {
 type waiter struct {
 	Request
 	pass     *Pass
-	admitted chan struct{} // also closed when a postponed attempt is called back
+	admitted chan struct{}
 
 	sharedWeight func() int64 // Plan.sharedWeight, computed once
 
 	// guarded by gate.mu
-	reason   string
 	lookedAt time.Time // when it last searched for a similar idle directory
 	last     usage     // the previous use of pass.Dir, if that was an idle directory
 	evicted  []*Dir    // idle directories that the attempt removes to make space
-
-	timesPassed int       // how many later attempts were admitted while it waited for space
-	isPostponed bool      // its attempt has given up its slots, and must call Admit again
-	calledAt    time.Time // when the postponed attempt was told to call Admit again, or zero
 }
 
 func (r *Request) weight() int64 {
 	if r.Plan != nil {
 		return r.Plan.weight
 	}
-	return r.Bytes
+	return r.CopyBytes
 }
 
 // isPaced reports whether w must wait for a turn to fill a new directory. That is the case if it
 // shares at least minPacedWeight of files with other tasks, since those are copied locally.
 // Downloads must not wait for each other.
 func (w *waiter) isPaced() bool { return w.Plan != nil && w.sharedWeight() >= minPacedWeight }
+
+// Admit waits until an attempt may have its directory, and returns a Pass that lasts until the
+// attempt of ctx ends. The caller must call Filled once it has written the inputs, and must return
+// or abandon Pass.Dir. The Pass is nil if the inputs are small or c is nil. The errors are those of Claim.
+func (c *Cache) Admit(ctx context.Context, r Request) (*Pass, error) {
+	if c == nil || r.weight() < minWeight {
+		return nil, nil
+	}
+
+	if r.CopyBytes = r.weight(); !r.IsAhead {
+		if err := c.Claim(ctx, r.Need); err != nil {
+			return nil, err
+		}
+	}
+
+	g := &c.gate
+	w := g.enter(r)
+	w.await(ctx)
+	if wasWaiting := g.withdraw(w); wasWaiting {
+		return nil, context.Cause(ctx)
+	}
+	budget.ReleaseAtEnd(ctx, w.pass.end)
+
+	for _, d := range w.evicted {
+		d.drop(fallback.DirNoSpace, nil)
+	}
+
+	if r.Plan != nil {
+		if w.pass.Dir == nil {
+			w.pass.Dir = c.addDir(r.Job, r.Plan)
+		}
+		c.prepare(w.pass.Dir, w.last, r.Job, r.Plan)
+	}
+	return w.pass, nil
+}
+
+// enter adds a request to the end of the queue.
+func (g *gate) enter(r Request) *waiter {
+	w := &waiter{Request: r, admitted: make(chan struct{})}
+	w.sharedWeight = sync.OnceValue(func() int64 { return r.Plan.sharedWeight() })
+	w.pass = &Pass{gate: g, job: r.Job, owner: idOf(r.Attempt), bytes: r.weight(), isAhead: r.IsAhead}
+
+	g.mu.Lock()
+	defer g.unlock()
+
+	g.copiesLocked(r.Job).requests++
+	g.waiting = append(g.waiting, w)
+	g.reviewLocked()
+	return w
+}
+
+// await blocks until w is admitted or ctx ends. If the wait is long, it tells the attempt's master.
+func (w *waiter) await(ctx context.Context) {
+	for late := time.After(reportDelay); ; {
+		select {
+		case <-w.admitted:
+			return
+		case <-ctx.Done():
+			return
+		case <-late:
+		}
+
+		if report := w.Attempt.Waiting; report != nil {
+			report(waitsForTurn)
+			defer report("")
+		}
+	}
+}
+
+// withdraw removes w from the queue, and reports whether it was still waiting.
+func (g *gate) withdraw(w *waiter) (wasWaiting bool) {
+	g.mu.Lock()
+	defer g.unlock()
+
+	i := slices.Index(g.waiting, w)
+	if i < 0 {
+		return false
+	}
+
+	g.waiting = slices.Delete(g.waiting, i, i+1)
+	g.releaseLocked(w.Job)
+	return true
+}
 
 func (g *gate) review() {
 	g.mu.Lock()
@@ -168,49 +239,17 @@ func (g *gate) review() {
 
 // reviewLocked admits the waiting attempts that can have a directory, the oldest first.
 func (g *gate) reviewLocked() {
-	var room space
-	var lackingSpace []*waiter
-	isMeasured, isHeldBack := false, false
 	awaitsTurn := map[Job]bool{}
-
 	for _, w := range slices.Clone(g.waiting) {
-		if !w.calledAt.IsZero() {
-			isHeldBack = isHeldBack || time.Since(w.calledAt) < maxReturnTime
+		if w.Attempt.Slots > 0 && awaitsTurn[w.Job] {
 			continue
 		}
-		if !isMeasured {
-			room = g.measureLocked()
-			isMeasured = true
-		}
 
-		switch {
-		case w.Attempt.Slots == 0:
-			g.claimIdleLocked(w, 0)
-			w.reason = ""
-		case isHeldBack:
-			w.reason = waitsForSpace
-		case awaitsTurn[w.Job]:
-			w.reason = waitsForTurn
-		default:
-			w.reason = g.obstacleLocked(w, room)
-		}
-
-		switch {
-		case w.reason == waitsForTurn:
+		g.claimIdleLocked(w)
+		if g.needsTurnLocked(w) && !g.hasTurnLocked(w.Job) {
 			awaitsTurn[w.Job] = true
-		case w.reason == waitsForSpace:
-			lackingSpace = append(lackingSpace, w)
-			isHeldBack = isHeldBack || g.isStarvingLocked(w, room)
-		case w.isPostponed:
-			w.calledAt = time.Now()
-			close(w.admitted)
-			isHeldBack = true
-		default:
-			for _, older := range lackingSpace {
-				older.timesPassed++
-			}
-			g.admitLocked(w, room)
-			isMeasured = false
+		} else {
+			g.admitLocked(w)
 		}
 	}
 
@@ -225,55 +264,17 @@ func (g *gate) reviewLocked() {
 	}
 }
 
-// obstacleLocked returns why w must wait, or "". It gives w an idle directory if there is one.
-func (g *gate) obstacleLocked(w *waiter, room space) string {
-	isAlone := !g.hasOtherUserLocked(w)
-
-	if !isAlone && !room.fits(w.weight()) {
-		// A directory that has nearly all of its files needs no more space.
-		if !w.isPostponed && g.claimIdleLocked(w, w.weight()-minPacedWeight) {
-			return ""
-		}
-		return waitsForSpace
-	}
-
-	if w.isPostponed || g.claimIdleLocked(w, 0) || isAlone {
-		return ""
-	}
-	if w.isPaced() && !g.hasTurnLocked(w.Job) {
-		return waitsForTurn
-	}
-	return ""
-}
-
-// claimIdleLocked gives w an idle directory that contains at least minBytes, and reports whether there was one.
-func (g *gate) claimIdleLocked(w *waiter, minBytes int64) bool {
-	if w.Plan == nil {
-		return false
-	}
-
-	since := w.lookedAt
-	if minBytes <= 0 { // a directory that is too small now may do when there is more space
+// claimIdleLocked gives w an idle directory if there is one.
+func (g *gate) claimIdleLocked(w *waiter) {
+	if w.Plan != nil {
+		since := w.lookedAt
 		w.lookedAt = time.Now()
+		w.pass.Dir, w.last = g.cache.claimIdle(w.Job, w.Plan, since)
 	}
-	w.pass.Dir, w.last = g.cache.claimIdle(w.Job, w.Plan, since, minBytes)
-	return w.pass.Dir != nil
 }
 
-// hasOtherUserLocked reports whether another running attempt will eventually give up a directory.
-// Attempts that are themselves waiting at the gate don't count.
-func (g *gate) hasOtherUserLocked(w *waiter) bool {
-	for id := range g.users {
-		if id != w.pass.owner && g.indexLocked(id) < 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// indexLocked returns the position of an attempt in g.waiting, or -1.
-func (g *gate) indexLocked(id attemptID) int {
-	return slices.IndexFunc(g.waiting, func(w *waiter) bool { return w.pass.owner == id })
+func (g *gate) needsTurnLocked(w *waiter) bool {
+	return w.pass.Dir == nil && w.Attempt.Slots > 0 && w.isPaced()
 }
 
 // hasTurnLocked reports whether a job may start filling another large directory now.
@@ -296,27 +297,25 @@ func (g *gate) hasTurnLocked(job Job) bool {
 	return turns < g.maxFills
 }
 
-func (g *gate) admitLocked(w *waiter, room space) {
+func (g *gate) admitLocked(w *waiter) {
 	p := w.pass
 	g.filling = append(g.filling, p)
 
 	// An idle directory may have lost files since its last task. w.last is zero for a new one.
-	p.reserved = max(0, w.weight()-w.last.weight)
-	if p.Dir == nil || p.reserved >= minPacedWeight {
-		w.evicted = g.cache.takeForSpace(room.shortfall(p.reserved)) // take them now, or the next attempt could claim them
+	missing := max(0, w.weight()-w.last.weight)
+	if p.Dir == nil || missing >= minPacedWeight {
+		w.evicted = g.cache.takeForSpace(g.measureLocked(p.owner).shortfall(missing)) // take them now, or the next attempt could claim them
 	}
-
-	switch {
-	case p.Dir == nil && w.isPaced():
+	if p.Dir == nil && w.isPaced() {
 		p.turn = time.Now()
-	case p.Dir != nil && w.weight()-w.sharedWeight() >= minPacedWeight:
-		// The last task's inputs will be replaced by new ones, or the directory will be emptied if
-		// the disk is short of space. Reserve the whole size, so that nobody else takes that space.
-		p.reserved = w.weight()
 	}
 
-	g.noteMoveLocked(p)
-	g.joinLocked(p.owner, p)
+	// The shared files of an idle directory stay. But if the last task had large inputs of its own,
+	// they are replaced, and the directory may be emptied for that.
+	if p.Dir != nil && missing+w.weight()-w.sharedWeight() < minPacedWeight {
+		p.noteWrittenLocked()
+	}
+
 	g.jobs[p.job].running++
 
 	i := slices.Index(g.waiting, w)
@@ -361,6 +360,7 @@ func (p *Pass) Filled() {
 func (p *Pass) filledLocked() {
 	g := p.gate
 	p.filledAt = time.Now()
+	p.noteWrittenLocked()
 	g.filling = slices.DeleteFunc(g.filling, func(o *Pass) bool { return o == p })
 
 	if c := g.jobs[p.job]; !p.turn.IsZero() {
@@ -379,50 +379,10 @@ func (p *Pass) end() {
 		p.filledLocked()
 	}
 
-	g.noteMoveLocked(p)
 	c := g.jobs[p.job]
 	c.running--
 	c.useTime = max(1, time.Since(p.filledAt))
 
 	g.releaseLocked(p.job)
-	g.leaveLocked(p.owner)
-}
-
-func (g *gate) joinLocked(id attemptID, p *Pass) {
-	if g.users[id] == nil {
-		g.users[id] = &user{}
-	}
-	g.users[id].passes++
-	g.users[id].newest = p
-}
-
-func (g *gate) leaveLocked(id attemptID) {
-	g.users[id].passes--
-	if g.users[id].passes == 0 {
-		delete(g.users, id)
-	}
-
-	if len(g.waiting) > 0 {
-		g.reviewLocked()
-	}
-}
-
-// UseAgain records that a later attempt is running in p's directory, as happens when an interpreter
-// stays running between function calls. Other attempts then wait for that attempt to end, instead
-// of being admitted to a full disk. p may be nil.
-func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
-	if p == nil {
-		return
-	}
-
-	g, id := p.gate, attemptID{a.ID, a.N}
-	g.mu.Lock()
-	g.joinLocked(id, p)
-	g.mu.Unlock()
-
-	budget.ReleaseAtEnd(ctx, func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.leaveLocked(id)
-	})
+	g.reviewLocked()
 }

@@ -30,17 +30,17 @@ type busyHost struct {
 	began      time.Time
 	diskSize   int64
 	otherBytes int64 // that other programs use
-	postpones  bool  // attempts give up their slots while they wait for space
+	mustStay   bool
 
 	filesMu sync.Mutex
 	files   map[*os.File]int64 // with their simulated sizes
 
-	mu            sync.Mutex
-	attempts      int
-	copies        int // that were written
-	starts        []time.Duration
-	reasons       []string
-	postponements int
+	mu         sync.Mutex
+	attempts   int
+	copies     int // that were written
+	starts     []time.Duration
+	reasons    []string
+	handedBack int
 }
 
 func onBusyHost(t *testing.T, diskSize int64, test func(*busyHost)) {
@@ -54,8 +54,8 @@ func onBusyHost(t *testing.T, diskSize int64, test func(*busyHost)) {
 		defer h.cache.Close()
 
 		test(h)
-		if g := &h.cache.gate; len(g.waiting)+len(g.filling)+len(g.users)+len(g.jobs) > 0 {
-			t.Errorf("the gate still has %d waiting, %d filling, %d users and %d jobs", len(g.waiting), len(g.filling), len(g.users), len(g.jobs))
+		if g := &h.cache.gate; len(g.waiting)+len(g.filling)+len(g.claims)+len(g.jobs) > 0 {
+			t.Errorf("the gate still has %d waiting, %d filling, %d claims and %d jobs", len(g.waiting), len(g.filling), len(g.claims), len(g.jobs))
 		}
 	})
 }
@@ -80,33 +80,24 @@ func (h *busyHost) run(ctx context.Context, owner string, slots int, took time.D
 	return h.runWith(ctx, copyBytes, owner, slots, took)
 }
 
-// runWith is like run for a file of any size. Like a worker, it starts a postponed attempt again.
+// runWith is like run for a file of any size. Like a master, it offers a task again that was handed back.
 func (h *busyHost) runWith(ctx context.Context, bytes int64, owner string, slots int, took time.Duration) error {
-	h.mu.Lock()
-	h.attempts++
-	a := &tasks.Attempt{N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
-	h.mu.Unlock()
-
-	var postponement *tasks.Postponement
-	a.Postpone = func(p *tasks.Postponement) {
-		postponement = p
-		h.noteReason(p.Step)
-
+	for ctx.Err() == nil {
 		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.postponements++
-	}
+		h.attempts++
+		a := &tasks.Attempt{Task: &tasks.Task{}, N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
+		h.mu.Unlock()
 
-	for {
-		if err := h.attempt(ctx, a, bytes, owner, took); err != ErrPostponed {
+		if err := h.attempt(ctx, a, bytes, owner, took); err != ErrNoSpace {
 			return err
 		}
 
-		defer postponement.End()
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
+		h.mu.Lock()
+		h.handedBack++
+		h.mu.Unlock()
+		time.Sleep(time.Second)
 	}
+	return ctx.Err()
 }
 
 func (h *busyHost) attempt(ctx context.Context, a *tasks.Attempt, bytes int64, owner string, took time.Duration) error {
@@ -119,7 +110,7 @@ func (h *busyHost) attempt(ctx context.Context, a *tasks.Attempt, bytes int64, o
 		return err
 	}
 
-	pass, err := h.cache.Admit(ctx, Request{Job: Job{Owner: owner}, Plan: plan, Attempt: a, MayPostpone: h.postpones})
+	pass, err := h.cache.Admit(ctx, Request{Job: Job{Owner: owner}, Plan: plan, Need: Need{Attempt: a, MustStay: h.mustStay}})
 	if err != nil {
 		return err
 	}
@@ -213,8 +204,8 @@ func TestTasksWaitForDiskSpace(t *testing.T) {
 	onBusyHost(t, 11*copyBytes, func(h *busyHost) {
 		h.runList("ann", 24, 24, always(time.Minute))
 
-		if h.copies < 8 || h.copies > 10 || !slices.Contains(h.reasons, waitsForSpace) {
-			h.t.Errorf("%d copies were made, and the reasons were %q; want 8 to 10, and a wait for space", h.copies, h.reasons)
+		if h.copies < 8 || h.copies > 10 || h.handedBack == 0 {
+			h.t.Errorf("%d copies were made, and %d attempts handed back; want 8 to 10, and some", h.copies, h.handedBack)
 		}
 	})
 }
@@ -265,27 +256,11 @@ func TestEstimateOnlyDelays(t *testing.T) {
 	})
 }
 
-func TestLongListDoesNotKeepOthersFromTheDisk(t *testing.T) {
-	onBusyHost(t, 4*copyBytes, func(h *busyHost) {
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			h.runList("ann", 8, 60, always(10*time.Second))
-		}()
-
-		time.Sleep(15 * time.Second)
-		if err := h.run(h.t.Context(), "bob", 1, 0); err != nil || time.Since(h.began) > time.Minute {
-			h.t.Errorf("another owner's task got %v after %v", err, time.Since(h.began))
-		}
-		<-done
-	})
-}
-
 func TestRandomListsFitSmallDisks(t *testing.T) {
 	for seed := range uint64(suite.Size(12, 300)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		onBusyHost(t, copyBytes+random.Int64N(6*copyBytes), func(h *busyHost) {
-			h.postpones = seed%2 == 0
+			h.mustStay = seed%2 == 0
 
 			// A process that may come from the task causes a renewal, which drops the file because the test keeps it open.
 			h.cache.watchProcesses = reportSurvivors(seed%3 == 0)
@@ -304,12 +279,19 @@ func TestRandomListsFitSmallDisks(t *testing.T) {
 	}
 }
 
-func TestStandstillLetsTaskUseHalfOfTheReserve(t *testing.T) {
-	onBusyHost(t, 2*copyBytes+copyBytes/6, func(h *busyHost) {
-		h.runList("ann", 2, 2, always(time.Hour))
+func TestDownloadsAreClaimedOnce(t *testing.T) {
+	onBusyHost(t, 4*copyBytes, func(h *busyHost) {
+		for i, c := range []struct {
+			blob string
+			want error
+		}{{"a", nil}, {"b", ErrNoSpace}, {"a", nil}, {"a", ErrNoSpace}} {
+			ctx, use := h.budget.Begin(h.t.Context(), budget.RunID{})
+			defer use.End()
 
-		if second := h.starts[1]; second < time.Minute || second > 2*time.Minute {
-			h.t.Errorf("the second task started after %v, want about a minute", second)
+			a := &tasks.Attempt{Task: &tasks.Task{}, N: uint32(i), Slots: 1}
+			if err := h.cache.Claim(ctx, Need{Attempt: a, Blobs: map[string]int64{c.blob: copyBytes}, CopyBytes: copyBytes}); err != c.want {
+				h.t.Errorf("claim %d, for the blob %s, gives %v, want %v", i, c.blob, err, c.want)
+			}
 		}
 	})
 }

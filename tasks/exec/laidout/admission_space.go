@@ -1,24 +1,183 @@
 package laidout
 
-import "time"
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
 
-// An attempt waits for disk space only if its own files don't fit, and later attempts that do fit go
-// ahead of it. It holds them back only after it has been passed several times, and only while they
-// occupy the space that it needs. An input that can never fit therefore delays nobody.
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+)
+
+// Disk space is a resource like slots. An attempt claims the space for its files before it downloads
+// them, and one that doesn't fit goes back to its master, which decides where and when it runs. Sizes
+// are only estimates, so an attempt that has the disk to itself always tries.
 
 const (
-	// maxTimesPassed is how many later attempts may go ahead of a waiting one before it holds others back.
-	maxTimesPassed = 8
+	// waitsForSpace is the status of an attempt that can't go back, as in "n2 is waiting for ...".
+	waitsForSpace = "is waiting for disk space for the task's files"
 
-	// maxStandstill is how long attempts insist on the disk's whole reserve while no task ends. The
-	// running tasks may be waiting for these attempts, so after this time half of the reserve is
-	// enough.
-	maxStandstill = time.Minute
+	// spaceInterval is how often such an attempt checks the disk.
+	spaceInterval = time.Second
 )
+
+// ErrNoSpace says that an attempt's files don't fit beside those of the running attempts.
+var ErrNoSpace = errors.New("the task's files don't fit on the disk while other tasks run")
+
+// Need is the disk space that an attempt needs before its program can start.
+type Need struct {
+	Blobs     map[string]int64 // sizes by hash, of the inputs that aren't on the disk or could be evicted
+	CopyBytes int64            // the size of its own copy of the inputs
+
+	Attempt *tasks.Attempt
+	// MustStay makes the attempt wait for space instead of getting ErrNoSpace, because it can't be
+	// given back to its master.
+	MustStay bool
+}
+
+// claim is the space of a running attempt.
+type claim struct {
+	blobs     map[string]int64
+	copyBytes int64
+	isWritten bool // the disk's free space reflects it
+}
+
+// Claim sets space aside for an attempt until the attempt of ctx ends, or returns ErrNoSpace. A second
+// call can raise CopyBytes. c may be nil.
+func (c *Cache) Claim(ctx context.Context, n Need) error {
+	if c == nil || n.CopyBytes < minWeight && len(n.Blobs) == 0 {
+		return nil
+	}
+
+	for hasWaited := false; !c.gate.tryClaim(ctx, n); hasWaited = true {
+		if !n.MustStay {
+			return ErrNoSpace
+		}
+		if report := n.Attempt.Waiting; report != nil && !hasWaited {
+			report(waitsForSpace)
+			defer report("")
+		}
+
+		select {
+		case <-time.After(spaceInterval):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func (g *gate) tryClaim(ctx context.Context, n Need) bool {
+	id := idOf(n.Attempt)
+	wanted := &claim{blobs: n.Blobs, copyBytes: n.CopyBytes}
+
+	g.mu.Lock()
+	earlier := g.claims[id]
+	if earlier != nil && !earlier.isWritten && n.CopyBytes <= earlier.copyBytes {
+		g.mu.Unlock()
+		return true
+	}
+
+	// The running tasks may be waiting for an attempt without a slot, or for a nested call.
+	mustTry := n.Attempt.Slots == 0 || n.Attempt.Task.Depth > 0 || !g.hasOthersLocked(id)
+	fits := mustTry || g.measureLocked(id).fits(g.newBytesLocked(id, wanted))
+	if fits {
+		g.claims[id] = wanted
+	}
+	g.mu.Unlock()
+
+	if fits && earlier == nil {
+		g.dropClaimAtEnd(ctx, id)
+	}
+	return fits
+}
+
+func (g *gate) dropClaimAtEnd(ctx context.Context, id attemptID) {
+	budget.ReleaseAtEnd(ctx, func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.claims, id)
+	})
+}
+
+// IsShared reports whether attempts other than a have claimed space, which they will free. c may be nil.
+func (c *Cache) IsShared(a *tasks.Attempt) bool {
+	if c == nil {
+		return false
+	}
+
+	c.gate.mu.Lock()
+	defer c.gate.mu.Unlock()
+	return c.gate.hasOthersLocked(idOf(a))
+}
+
+func (g *gate) hasOthersLocked(id attemptID) bool {
+	return len(g.claims) > 1 || len(g.claims) == 1 && g.claims[id] == nil
+}
+
+// Written reports that the inputs of an attempt are on the disk, or that no more will be written. c
+// may be nil.
+func (c *Cache) Written(a *tasks.Attempt) {
+	if c == nil {
+		return
+	}
+
+	c.gate.mu.Lock()
+	defer c.gate.mu.Unlock()
+
+	if own := c.gate.claims[idOf(a)]; own != nil {
+		own.isWritten = true
+	}
+}
+
+func (p *Pass) noteWrittenLocked() {
+	if own := p.gate.claims[p.owner]; own != nil && !p.isAhead {
+		own.isWritten = true
+	}
+}
+
+// UseAgain records that a later attempt is running in p's directory, as happens when an interpreter
+// stays running between function calls. The worker then isn't idle. p may be nil.
+func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
+	if p == nil {
+		return
+	}
+
+	g := p.gate
+	g.mu.Lock()
+	g.claims[idOf(a)] = &claim{copyBytes: p.bytes, isWritten: true}
+	g.mu.Unlock()
+
+	g.dropClaimAtEnd(ctx, idOf(a))
+}
+
+// newBytesLocked returns the bytes of a claim, without the downloads that other attempts have claimed.
+func (g *gate) newBytesLocked(id attemptID, c *claim) int64 {
+	bytes := c.copyBytes
+	shared := g.comingBlobsLocked(id)
+	for hash, size := range c.blobs {
+		if shared[hash] == 0 {
+			bytes += size
+		}
+	}
+	return bytes
+}
+
+// comingBlobsLocked returns the blobs that attempts other than id may still have to download.
+func (g *gate) comingBlobsLocked(id attemptID) map[string]int64 {
+	blobs := map[string]int64{}
+	for other, c := range g.claims {
+		if other != id && !c.isWritten {
+			maps.Copy(blobs, c.blobs)
+		}
+	}
+	return blobs
+}
 
 // space is an estimate of the disk at one moment, in bytes.
 type space struct {
-	free     int64 // not counting what admitted attempts have yet to write
+	free     int64 // not counting what other attempts have yet to write
 	freeable int64 // unused cache entries and idle directories
 	reserve  int64 // should stay free for the writes of running tasks
 }
@@ -30,55 +189,27 @@ func (s space) fits(bytes int64) bool { return s.shortfall(bytes) <= s.freeable 
 // shortfall returns how many bytes must be freed before the given number can be written.
 func (s space) shortfall(bytes int64) int64 { return max(0, bytes+s.reserve-s.free) }
 
-func (g *gate) measureLocked() (s space) {
+// measureLocked returns the space that the attempt id can use.
+func (g *gate) measureLocked(id attemptID) (s space) {
 	b := g.cache.cfg.Budget
 	s.free, s.reserve = b.Space()
-	for _, p := range g.filling {
-		s.free -= p.reserved
-	}
 	if b != nil {
 		s.freeable = b.UnusedBytes() + g.cache.heldIdleBytes()
 	}
 
-	// On a disk that other programs have nearly filled, the whole reserve would never be free.
 	whenIdle := s.free + s.freeable
-	for _, u := range g.users {
-		whenIdle += u.newest.bytes
-	}
-	s.reserve = min(s.reserve, max(0, whenIdle/2))
-
-	if time.Since(g.movedAt) >= maxStandstill {
-		s.reserve /= 2
-	}
-	return s
-}
-
-// noteMoveLocked records that p has begun or ended, which restarts the wait of maxStandstill. It
-// ignores attempts that went ahead of the oldest waiting attempt, because they bring it no closer
-// to starting.
-func (g *gate) noteMoveLocked(p *Pass) {
-	if len(g.waiting) == 0 || p.order <= g.waiting[0].pass.order {
-		g.movedAt = time.Now()
-	}
-}
-
-// isStarvingLocked reports whether later attempts have passed w too often, and w could start without them.
-func (g *gate) isStarvingLocked(w *waiter, room space) bool {
-	if w.timesPassed < maxTimesPassed {
-		return false
-	}
-
-	hasOlderUser := false
-	for _, u := range g.users {
-		if u.newest.order > w.pass.order {
-			room.free += u.newest.bytes
-		} else if u.newest.owner != w.pass.owner {
-			hasOlderUser = true
+	for other, c := range g.claims {
+		if c.isWritten {
+			whenIdle += c.copyBytes
+		} else if other != id {
+			s.free -= c.copyBytes
 		}
 	}
-
-	if !hasOlderUser { // an idle worker tries without the reserve
-		room.reserve = 0
+	for _, size := range g.comingBlobsLocked(id) {
+		s.free -= size
 	}
-	return room.fits(w.weight())
+
+	// On a disk that other programs have nearly filled, the whole reserve would never be free.
+	s.reserve = min(s.reserve, max(0, whenIdle/2))
+	return s
 }

@@ -1,7 +1,6 @@
 package laidout
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -10,12 +9,12 @@ import (
 
 const smallBytes = 100 << 10
 
-// withAndWithoutSlots runs a test twice: attempts wait for space in their slots, or are postponed.
+// withAndWithoutSlots runs a test twice: attempts wait for space in their slots, or are handed back.
 func withAndWithoutSlots(t *testing.T, diskSize int64, test func(*busyHost, *sync.WaitGroup)) {
-	for _, postpones := range []bool{false, true} {
-		t.Run(fmt.Sprint("postpones=", postpones), func(t *testing.T) {
+	for _, mustStay := range []bool{false, true} {
+		t.Run(fmt.Sprint("mustStay=", mustStay), func(t *testing.T) {
 			onBusyHost(t, diskSize, func(h *busyHost) {
-				h.postpones = postpones
+				h.mustStay = mustStay
 
 				var wg sync.WaitGroup
 				defer wg.Wait()
@@ -46,7 +45,7 @@ func TestInputThatNeverFitsHoldsNobodyBack(t *testing.T) {
 		})
 		time.Sleep(time.Second)
 
-		for range 3 * maxTimesPassed {
+		for range 3 * 8 {
 			h.wantPromptStart("bob") // even a task of the same list
 		}
 	})
@@ -61,26 +60,10 @@ func TestTaskThatWaitsForAnOlderOneHoldsNobodyBack(t *testing.T) {
 		wg.Go(func() { must(h.t, h.runWith(ctx, 2*copyBytes, "bob", 1, 0)) })
 		time.Sleep(time.Second)
 
-		for range 3 * maxTimesPassed {
+		for range 3 * 8 {
 			h.wantPromptStart("eve")
 		}
 	})
-}
-
-func TestLargeTaskIsNotPassedForEver(t *testing.T) {
-	for _, bytes := range []int64{3 * copyBytes, 4*copyBytes - copyBytes/10} { // the second fits only without the reserve
-		withAndWithoutSlots(t, 4*copyBytes, func(h *busyHost, wg *sync.WaitGroup) {
-			// The tasks of these lists overlap, so the worker is never idle by itself.
-			for range 2 {
-				wg.Go(func() { h.runList("ann", 1, 40, always(10*time.Second)) })
-				time.Sleep(5 * time.Second)
-			}
-
-			if err := h.runWith(h.t.Context(), bytes, "bob", 1, 0); err != nil || time.Since(h.began) > 90*time.Second {
-				h.t.Errorf("the task with %d bytes got %v after %v", bytes, err, time.Since(h.began))
-			}
-		})
-	}
 }
 
 func TestSmallTasksRunSideBySideOnNearlyFullDisk(t *testing.T) {
@@ -95,38 +78,6 @@ func TestSmallTasksRunSideBySideOnNearlyFullDisk(t *testing.T) {
 
 		if took := time.Since(h.began); took > 12*time.Second {
 			h.t.Errorf("8 tasks of 10s took %v", took)
-		}
-	})
-}
-
-func TestPostponedTasksStartInOrderAndOnlyOnce(t *testing.T) {
-	onBusyHost(t, copyBytes+copyBytes/2, func(h *busyHost) {
-		h.postpones = true
-
-		var wg sync.WaitGroup
-		ends := make([]time.Time, 4)
-		for i := range ends {
-			wg.Go(func() {
-				must(h.t, h.run(h.t.Context(), fmt.Sprint("owner ", i), 1, 10*time.Second))
-				ends[i] = time.Now()
-			})
-			time.Sleep(time.Second)
-		}
-
-		soon, cancel := context.WithTimeout(h.t.Context(), time.Second)
-		defer cancel()
-		if err := h.run(soon, "eve", 1, 0); err != context.DeadlineExceeded {
-			h.t.Errorf("a task that is stopped while it is postponed got %v", err)
-		}
-		wg.Wait()
-
-		for i := 1; i < len(ends); i++ {
-			if gap := ends[i].Sub(ends[i-1]); gap != 11*time.Second {
-				h.t.Errorf("task %d ended %v after the one before, want 11s", i, gap)
-			}
-		}
-		if h.postponements != 4 {
-			h.t.Errorf("4 waiting tasks were postponed %d times", h.postponements)
 		}
 	})
 }

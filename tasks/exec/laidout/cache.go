@@ -104,14 +104,12 @@ type usage struct {
 	takenAt, returnedAt time.Time
 }
 
-func (u *usage) isIdleWith(minBytes int64) bool { return u.isIdle && u.weight >= minBytes }
-
 // New returns a Cache and registers it with cfg.Budget. It creates nothing on disk.
 func New(cfg Config) *Cache {
 	c := &Cache{cfg: cfg, holds: map[Job]int{}, misses: map[Job]int{}}
 	c.trustsTimes = sync.OnceValue(func() bool { return changes.TimesShowWrites(filepath.Dir(cfg.Dir)) })
 	c.watchProcesses = func(dir string) survivorSearch { return listProcesses(dir).findSurvivors }
-	c.gate = gate{cache: c, maxFills: maxFills(), users: map[attemptID]*user{}, jobs: map[Job]*jobCopies{}}
+	c.gate = gate{cache: c, maxFills: maxFills(), claims: map[attemptID]*claim{}, jobs: map[Job]*jobCopies{}}
 	cfg.Budget.Add(c)
 	return c
 }
@@ -174,15 +172,14 @@ func newUsage(job Job, plan *Plan) usage {
 }
 
 // claimIdle takes an idle directory for a plan, and also returns its previous use. It returns nil
-// if there is none. It ignores directories smaller than minBytes, and directories of other runs
-// that were returned before since.
-func (c *Cache) claimIdle(job Job, plan *Plan, since time.Time, minBytes int64) (d *Dir, last usage) {
+// if there is none. It ignores directories of other runs that were returned before since.
+func (c *Cache) claimIdle(job Job, plan *Plan, since time.Time) (d *Dir, last usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if d = c.ofRunLocked(job, minBytes); d != nil {
+	if d = c.ofRunLocked(job); d != nil {
 		c.tallyLocked(job, d.isUsefulFor(plan))
-	} else if d = c.similarLocked(job, plan, since, minBytes); d == nil {
+	} else if d = c.similarLocked(job, plan, since); d == nil {
 		return nil, usage{}
 	}
 
@@ -235,9 +232,9 @@ func (c *Cache) heldIdleBytes() (bytes int64) {
 	return bytes
 }
 
-func (c *Cache) ofRunLocked(job Job, minBytes int64) *Dir {
+func (c *Cache) ofRunLocked(job Job) *Dir {
 	for _, d := range slices.Backward(c.dirs) {
-		if d.use.isIdleWith(minBytes) && d.use.job == job {
+		if d.use.isIdle && d.use.job == job {
 			return d
 		}
 	}
@@ -247,9 +244,9 @@ func (c *Cache) ofRunLocked(job Job, minBytes int64) *Dir {
 // similarLocked returns an idle directory from another run of the same owner that seems to contain
 // an earlier version of the plan's inputs: at least half of its entries, by weight, have names that
 // are in the plan. It returns nil if there is none.
-func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time, minBytes int64) *Dir {
+func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time) *Dir {
 	for _, d := range slices.Backward(c.dirs) {
-		if !d.use.isIdleWith(minBytes) || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) {
+		if !d.use.isIdle || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) {
 			continue
 		}
 

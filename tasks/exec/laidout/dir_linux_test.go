@@ -54,7 +54,7 @@ func newSealedDirWith(t *testing.T, c *Cache, content uint64) *Dir {
 // take admits an attempt that has no other to wait for, and returns its directory.
 func take(t *testing.T, c *Cache, job Job, plan *Plan) *Dir {
 	t.Helper()
-	pass, err := c.Admit(t.Context(), Request{Job: job, Plan: plan, Attempt: &tasks.Attempt{Slots: 1}})
+	pass, err := c.Admit(t.Context(), Request{Job: job, Plan: plan, Need: Need{Attempt: &tasks.Attempt{Task: &tasks.Task{}, Slots: 1}}})
 	must(t, err)
 	return pass.Dir
 }

@@ -4,7 +4,9 @@
 // A Plan lists the entries that an attempt expects to find in its directory. This package removes
 // whatever doesn't belong there, and the caller writes what is missing. In outline:
 //
-//	// Wait for an idle directory, or for disk space for a new one.
+//	cache.Claim(ctx, need) // before any download: sets disk space aside
+//
+//	// Wait for an idle directory, or for a turn to fill a new one.
 //	pass, err := cache.Admit(ctx, request)
 //	d := pass.Dir  // entries that differ from the plan have been removed
 //	d.MoveTo(path) // moves the directory to the attempt's own path

@@ -57,7 +57,23 @@ type Config struct {
 // outcome, and removes the directory. do gets a spec with the task's command, if it has one. The
 // spec's Dir is Task.Dir if that is set, and otherwise the work directory. In a project, it is the
 // subdirectory Project.Start.
-func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	if err := cfg.Layouts.Claim(ctx, needOf(a)); err != nil {
+		return unready(ctx, err)
+	}
+	if a.HasSpace != nil {
+		a.HasSpace()
+	}
+
+	out := runClaimed(ctx, cfg, a, do)
+	if cfg.isCrowdedOut(a, &out) {
+		return handedBack()
+	}
+	return out
+}
+
+// runClaimed implements Run for an attempt that has claimed its disk space.
+func runClaimed(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if a.Task.Project != nil {
 		return runInProject(ctx, cfg, a, do)
 	}
@@ -208,8 +224,8 @@ func (r *stdinStream) broken() error {
 // programs ran, so another worker can try the task. If this worker merely ran out of files,
 // processes or memory, the outcome is Busy, so that it can try again later too.
 func unready(ctx context.Context, err error) tasks.Outcome {
-	if errors.Is(err, laidout.ErrPostponed) { // the worker ignores the outcome, and calls the runner again
-		return tasks.Outcome{}
+	if errors.Is(err, laidout.ErrNoSpace) {
+		return handedBack()
 	}
 
 	out := process.Failure(ctx, err)

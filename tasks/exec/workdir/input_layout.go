@@ -39,11 +39,12 @@ type layout struct {
 	source        io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
 }
 
-// takeLayout waits until the worker has disk space for an attempt's inputs, and returns the
+// takeLayout waits until an attempt may write its inputs, and returns the
 // attempt's layout, which may be nil. v may be nil. The caller must call end or abandon.
 func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*layout, error) {
 	view := cmp.Or(v, &View{})
 	if hasFiles := hasInputs(a.Task) || len(view.Below) > 0; !hasFiles || view.Keep { // a setup doesn't queue, because other attempts may be waiting for it
+		c.Layouts.Written(a)
 		return nil, nil
 	}
 
@@ -54,8 +55,7 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	job.KeepsBytecode = a.Task.Project != nil
 
 	l := &layout{sub: view.Sub, tree: &laidout.List{}}
-	request := laidout.Request{Job: job, Bytes: inputBytes(a.Task), Attempt: a, IsOptional: view.isAhead}
-	request.MayPostpone = a.Postpone != nil && mayBeginAgain(a.Task)
+	request := laidout.Request{Job: job, Need: needOf(a), IsAhead: view.isAhead}
 
 	var err error
 	if hasOtherUse := a.Task.Callee != nil || view.Merged != nil; !hasOtherUse && c.Layouts.Helps(job) {
@@ -70,26 +70,10 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	}
 	if l.pass != nil {
 		l.dir = l.pass.Dir
+	} else if !view.isAhead {
+		c.Layouts.Written(a)
 	}
 	return l, nil
-}
-
-// mayBeginAgain reports whether a task can be postponed, which requires that its runner returns as
-// soon as Run does. Function calls can't, because they share their directory with later calls. Nor
-// can git tasks, which go on to try other ways of getting a clone.
-func mayBeginAgain(t *tasks.Task) bool {
-	return t.Kind == tasks.Command || t.Kind == tasks.File
-}
-
-// inputBytes returns the size of the inputs of a task.
-func inputBytes(t *tasks.Task) (bytes int64) {
-	if t.Tree != nil {
-		bytes = t.Tree.Len()
-	}
-	for i := range t.Inputs {
-		bytes += max(0, t.Inputs[i].Len())
-	}
-	return bytes
 }
 
 // makePlan lists the inputs of an attempt. It returns nil if they cannot be laid out.

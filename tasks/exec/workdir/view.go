@@ -81,7 +81,7 @@ type View struct {
 	InputList string
 
 	isStable bool // Path is a stable path, on which the directory's contents don't depend
-	isAhead  bool // the directory is only being filled ahead of its attempt, so don't wait for disk space
+	isAhead  bool // the directory is only being filled ahead of its attempt
 }
 
 // The names in the scratch directory of a view.

@@ -101,6 +101,8 @@ func reason(w *tasks.Wait) string {
 		return busySlots(w)
 	case tasks.WaitResource:
 		return resourceInUse(w.Resource, w.Worker)
+	case tasks.WaitSpace:
+		return "waits for disk space on " + w.Worker + ", where its files don't fit beside those of the running tasks"
 	case tasks.WaitBacklog:
 		return fmt.Sprintf("waits until %s has sent the files of %d earlier %s", w.Worker, w.Backlog, tasks.Plural(w.Backlog, "task", "tasks"))
 

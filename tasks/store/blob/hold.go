@@ -72,6 +72,15 @@ func (s *Store) releaseLocked(hash string) {
 // Has reports whether the store has a blob.
 func (s *Store) Has(hash string) bool { return s.lookup(hash) != nil }
 
+// IsPinned reports whether the store has a blob that it can't evict at present.
+func (s *Store) IsPinned(hash string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	e := s.blobs[hash]
+	return e != nil && e.unused == nil
+}
+
 // SizeOf returns the size of a blob, or 0 if the store lacks it.
 func (s *Store) SizeOf(hash string) int64 {
 	if e := s.lookup(hash); e != nil {

@@ -31,6 +31,7 @@ const (
 
 	// The worker began the attempt, but the program hasn't run.
 	Exhausted   // the worker lacks file descriptors or processes
+	NoSpace     // the task's files don't fit on the worker's disk while other tasks run
 	Unable      // the worker could not start the program
 	Unprepared  // the worker could not get the setup, the image or the repository
 	MissingFile // a temporary input must be made again

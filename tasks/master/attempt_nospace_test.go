@@ -1,0 +1,115 @@
+package master
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// smallDisk is a runner whose disk fits one task at a time, apart from those named "small".
+type smallDisk struct {
+	mu      sync.Mutex
+	isFull  bool
+	started []tasks.ID // by run
+}
+
+func (d *smallDisk) run(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	if a.Task.Argv[0] == "small" {
+		return succeeded()
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.isFull {
+		return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Cause: &tasks.Cause{Code: tasks.CauseNoSpace}}
+	}
+
+	d.isFull = true
+	d.started = append(d.started, a.Run)
+	d.mu.Unlock()
+	time.Sleep(time.Hour + time.Second)
+	d.mu.Lock()
+	d.isFull = false
+	return succeeded()
+}
+
+func TestFreedSpaceGoesToTheTaskThatHasWaitedLongest(t *testing.T) {
+	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+		disk := &smallDisk{}
+		b.addWithSetups("w1", disk.run)
+
+		var runs []*Run
+		var want []tasks.ID
+		for _, target := range []tasks.Target{tasks.Any(), tasks.All(), tasks.Any(), tasks.Any()} {
+			runs = append(runs, b.submit(cmd("large", target, func(o *tasks.Options) { o.Attempts = 1 })))
+			want = append(want, runs[len(runs)-1].id)
+			time.Sleep(time.Second)
+		}
+
+		began := time.Now()
+		if b.wait(b.submit(cmd("small", tasks.Any()))); time.Since(began) > time.Second {
+			t.Errorf("a task that fits waited for %v", time.Since(began))
+		}
+		for _, r := range runs[1:] {
+			if got, _ := b.m.Task(r.Tasks()[0].ID); got.Wait == nil || got.Wait.Code != tasks.WaitSpace {
+				t.Errorf("a task that doesn't fit waits for %+v", got.Wait)
+			}
+		}
+
+		time.Sleep(4*(time.Hour+time.Second) - 3*time.Second) // each task starts as soon as the last has ended
+		for i, r := range runs {
+			if got := r.Tasks()[0]; got.State != tasks.StateDone {
+				t.Errorf("task %d is %s: %s", i, got.State, got.Text)
+			}
+		}
+		if !slices.Equal(disk.started, want) {
+			t.Errorf("the tasks started in the order %v, want %v", disk.started, want)
+		}
+	})
+}
+
+func TestTaskThatDoesNotFitGoesToAnotherWorker(t *testing.T) {
+	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+		b.addWithSetups("w1", (&smallDisk{isFull: true}).run)
+		run := b.submit(cmd("large", tasks.Any()))
+		time.Sleep(time.Minute)
+
+		b.addWithSetups("w2", func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() })
+		if got := b.wait(run)[0]; got.State != tasks.StateDone {
+			t.Errorf("the task is %s: %s", got.State, got.Text)
+		}
+	})
+}
+
+func TestLongListDoesNotKeepOthersFromTheDisk(t *testing.T) {
+	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+		disk := &smallDisk{}
+		b.addWithSetups("w1", disk.run)
+
+		batch, err := b.m.OpenBatch(tasks.Any(), durableOptions(true), 20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		task := cmd("large", tasks.Any()).Task
+		for range 10 {
+			if _, err := batch.Add(t.Context(), &task); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := batch.Commit(); err != nil {
+			t.Fatal(err)
+		}
+
+		time.Sleep(time.Minute)
+		single := b.submit(cmd("large", tasks.Any()))
+		time.Sleep(12 * time.Hour)
+
+		if at := slices.Index(disk.started, single.id); len(disk.started) != 11 || at > 6 {
+			t.Errorf("%d tasks have started, and the single one as number %d", len(disk.started), at+1)
+		}
+	})
+}
