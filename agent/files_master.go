@@ -53,6 +53,7 @@ func (m masterContents) Sync(c *tasks.Content) error {
 func (m masterContents) Load(c *tasks.Content) ([]byte, error) { return m.Value(c) }
 func (m masterContents) Gone(c tasks.Content) bool             { return !m.Blobs.Has(c.Blob) }
 func (m masterContents) Full(err error) bool                   { return errors.Is(err, blob.ErrFull) }
+func (m masterContents) ReclaimProtected(n int64) int64        { return m.Blobs.FreeProtected(n) }
 func (m masterContents) Reclaim(n int64) int64                 { return m.Blobs.Shrink(n) }
 func (m masterContents) Settle()                               { m.Blobs.Settle() }
 

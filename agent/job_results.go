@@ -103,6 +103,17 @@ func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []strin
 // matches one of the patterns, as in path.Match. The files of tasks.Task.OutputsTemp are downloaded
 // only if a pattern matches them. An invalid pattern is an error.
 func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
+	return j.fetch(ctx, id, dir, patterns, false)
+}
+
+// FetchAlways is like FetchMatching, but also downloads the changes that unsuccessful tasks made to
+// the job's Project, as `scagent fetch -always` does. Those of a task that was stopped can only be
+// fetched into another directory. If the task's worker no longer has a file, the error names it.
+func (j Jobs) FetchAlways(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
+	return j.fetch(ctx, id, dir, patterns, true)
+}
+
+func (j Jobs) fetch(ctx context.Context, id tasks.ID, dir string, patterns []string, always bool) (paths []string, err error) {
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil {
 			return nil, api.BadRequest("invalid pattern %.80q: expected a glob such as *.gz", pattern)
@@ -117,6 +128,7 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 		Resumer: results.Resumer,
 		Dir:     filepath.Clean(dir),
 		Only:    patterns,
+		Always:  always,
 		Claims:  written,
 		Job:     delivery.Job{ID: id, User: j.identity()},
 	})
@@ -277,6 +289,12 @@ func (c jobContents) GetProjectFile(ctx context.Context, task tasks.ID, hash, na
 		return f, nil
 	}
 	return c.GetFileFrom(ctx, task, hash, 0)
+}
+
+// SendReceipt reports that a task's files have been downloaded.
+func (c jobContents) SendReceipt(ctx context.Context, id tasks.ID, r api.Receipt) (keptFor tasks.ID, err error) {
+	kept, err := c.a.service.Receipt(ctx, jobs.Ref{ID: id}, r)
+	return kept.For, err
 }
 
 // GetSelection opens only the selected files of a task's output, for FetchMatching.

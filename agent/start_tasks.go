@@ -184,6 +184,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.FreeBytes = cfg.Cache.FreeBytes
 	cfg.Keep = a.contents.Keep
 	cfg.KeepTemp = a.contents.KeepTemp
+	cfg.Leftovers = a.contents.Blobs
 	cfg.GatherTemp = a.contents.GatherTemp
 	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Relate = a.contents.Blobs.Relate

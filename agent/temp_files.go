@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
 // tempInput converts a temporary file, which task t has left on its worker, to an input for a later
@@ -123,6 +124,11 @@ func (b backend) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekClo
 // OpenTempTree implements jobs.Backend.
 func (b backend) OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error) {
 	return b.contents.OpenTempTree(ctx, holder, hashes)
+}
+
+// UnprotectLeftovers implements jobs.Backend.
+func (b backend) UnprotectLeftovers(ctx context.Context, holder string, set leftover.Set) {
+	b.contents.UnprotectLeftovers(ctx, holder, set)
 }
 
 // GetTempTree implements delivery.TreeSource.

@@ -59,6 +59,9 @@ type Attempt struct {
 	// KeepTemp is like Keep, but for a file that matches Task.OutputsTemp. It is set only if the
 	// task has such patterns, or if its return value stays on the worker (see package tasks/aspect/opaque).
 	KeepTemp func(path string) (Content, error)
+	// Leave moves the file at path into the worker's cache, as one of the changes of a failed task.
+	// name is its path in the project. It is set only if the task keeps such changes.
+	Leave func(path, name string) (Content, error)
 	// Checkpoints saves the task's checkpoints. It is set only if Task.Checkpoint is.
 	Checkpoints CheckpointSaver
 

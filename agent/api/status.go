@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/leftover"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
@@ -48,7 +49,12 @@ func StatusOf(r *tasks.Result) TaskStatus {
 		}
 	}
 	for i := range r.Temp {
-		s.Temp = append(s.Temp, outputStatusOf(&r.Temp[i]))
+		out := outputStatusOf(&r.Temp[i])
+		if leftover.SetOf(out.Blob) != "" {
+			s.LeftChanges = &out
+		} else {
+			s.Temp = append(s.Temp, out)
+		}
 	}
 	s.TempUsed = append(s.TempUsed, r.TempUsed...)
 	for i := range r.TempDirs {

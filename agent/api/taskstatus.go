@@ -43,6 +43,7 @@ type TaskStatus struct {
 	MaxRSSBytes    int64           `json:"max_rss_bytes"`
 	Outputs        []OutputStatus  `json:"outputs,omitempty"`
 	KeptChanges    *OutputStatus   `json:"kept_changes,omitempty"` // a failed task's unapplied changes to the project, as a tree
+	LeftChanges    *OutputStatus   `json:"left_changes,omitempty"` // the worker's copy of KeptChanges, next to the files that the tree omits
 	Temp           []OutputStatus  `json:"temp,omitempty"`         // temporary files (-out-temp), which stay on the worker
 	TempDirs       []OutputStatus  `json:"temp_dirs,omitempty"`
 	TempUsed       []byte          `json:"temp_used,omitempty"` // as in tasks.Outcome

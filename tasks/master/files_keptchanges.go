@@ -1,12 +1,12 @@
 package master
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/wire"
 )
 
 // keptChanges tracks the size of the project changes that a run has kept from unsuccessful tasks
@@ -30,10 +30,25 @@ func (r *Run) allocKeptChangesLocked() *keptChanges {
 // condition. Workers can't tell the difference.
 func (t *task) wasCancelledByUserLocked() bool { return t.Stop != 0 && t.run.haltLocked().cause == nil }
 
+// keepsChanges reports whether an encoded task returns its changes to a project if it is stopped.
+func keepsChanges(spec []byte) bool {
+	what, err := wire.DecodeTask(spec)
+	return err == nil && project.KeepsChanges(&what)
+}
+
+// mayReturnChanges reports whether the changes of a, which a user has cancelled, can still arrive
+// from its disconnected worker.
+func (a *attempt) mayReturnChanges() bool {
+	t, w := a.t, a.worker()
+	mayReconnect := w.away() && !w.expelled && !agentEnded(w.dialErr)
+	return mayReconnect && a.started && t.wasCancelledByUserLocked() && a.maySave() && keepsChanges(t.Spec)
+}
+
 // dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless a user has cancelled it.
 func (t *task) dropUnwantedChangesLocked(o *tasks.Outcome) {
 	if o.Code == tasks.Cancelled && !t.wasCancelledByUserLocked() {
 		o.Outputs = slices.DeleteFunc(o.Outputs, project.IsKeptChanges)
+		o.Temp = slices.DeleteFunc(o.Temp, project.IsKeptChanges)
 	}
 }
 
@@ -84,10 +99,11 @@ func (r *Run) noticeAwaitedChangesLocked() {
 }
 
 // limitKeptChangesLocked replaces the kept changes in o with a note if they would exceed the run's
-// limit, project.MaxKeptBytes. Tasks use up that limit in the order in which they finish.
+// limit, project.MaxKeptBytes. Tasks use up that limit in the order in which they finish. The
+// changes of later tasks are fetched from their workers. Inline changes are small, and always stay.
 func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 	i := slices.IndexFunc(o.Outputs, project.IsKeptChanges)
-	if i < 0 {
+	if i < 0 || o.Outputs[i].Blob == "" {
 		return
 	}
 
@@ -108,7 +124,7 @@ func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 // dropKeptChanges removes the kept changes from the outcome when the download has failed, and
 // reports whether it did. Inline changes need no download, and stay. Nobody asked for the kept
 // changes, so they must not take space from other jobs, nor delay or replace their task's own
-// failure.
+// failure. The worker has a copy.
 func (f *outputFetch) dropKeptChanges() bool {
 	i := slices.IndexFunc(f.outcome.Outputs, project.IsKeptChanges)
 	if i < 0 || f.outcome.Outputs[i].Blob == "" {
@@ -122,9 +138,5 @@ func (f *outputFetch) dropKeptChanges() bool {
 }
 
 func treeWithoutChanges() []byte {
-	var packed bytes.Buffer
-	w := filetree.NewWriter(&packed) // writing to a buffer can't fail
-	w.NotePartial()
-	w.Close()
-	return packed.Bytes()
+	return filetree.OnlyPartialNote("the task's changes weren't stored, because there wasn't enough space")
 }

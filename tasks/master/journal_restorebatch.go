@@ -23,6 +23,8 @@ type restoredBlock struct {
 	ended  Counts // the tasks that have ended
 	active bool   // one of its tasks has an attempt, or is being cancelled
 	found  bool   // its run is in the journal
+
+	keepsChanges bool // its tasks return their changes to a project if they are stopped
 }
 
 // readBlocks reads the task blocks of all batches into rs.blocks.
@@ -39,6 +41,7 @@ func (rs *restore) readBlocks() {
 		block := &restoredBlock{Block: retention.Block{Span: record.Span{First: id, Len: len(rec.Specs)}, Inputs: rec.Inputs}, run: rec.Run}
 		block.line = lineOf(rec.Specs[0])
 		block.later = rec.IsLater()
+		block.keepsChanges = keepsChanges(rec.Specs[0])
 		rs.blocks = append(rs.blocks, block)
 	}
 }
@@ -128,11 +131,14 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		b.absence = &clientAbsence{newSortedTasks()}
 	}
 
-	rs.addRecovered(b, isAttended)
+	// A stopped batch whose client has left is over, unless workers still have its changes.
+	awaitsChanges := isAttended && isRejoinable && slices.ContainsFunc(blocks, (*restoredBlock).awaitsChanges)
+
+	rs.addRecovered(b, isAttended && !awaitsChanges)
 	s.waiting = int(b.count - b.ended)
 	b.counts.Queued = s.waiting
 	m.waiting += s.waiting
-	if isAttended || s.waiting == 0 && b.sealed {
+	if isAttended && !awaitsChanges || s.waiting == 0 && b.sealed {
 		cancelsTasks := s.waiting > 0 && !rec.Stopped
 		b.interrupted = isAttended && (!rec.Complete || cancelsTasks)
 		b.allRead = b.interrupted && rec.Complete
@@ -150,19 +156,25 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	if n := len(blocks); n > 0 {
 		s.reservation.lastWritten = blocks[n-1].First.Plus(blocks[n-1].Len - 1)
 	}
-	if isRejoinable && !rec.AllRecorded {
+
+	restoreTask := rs.restoreTask
+	if awaitsChanges {
+		b.interrupted = !rec.Complete
+		s.isCancelled = true
+		restoreTask = rs.restoreCancelledTask
+	} else if isRejoinable && !rec.AllRecorded {
 		rs.beginInquiry(b)
 	}
 
 	// Load the blocks with attempts or cancellations right away. For a batch with a client, load
 	// all blocks.
 	for i, block := range s.item.Blocks {
-		if block.Loaded || !rs.blockOf(block.First).active && !isRejoinable {
+		if block.Loaded || !rs.blockOf(block.First).active && b.absence == nil {
 			continue
 		}
 		stored, ended, err := m.archive.Block(block.First)
 		if err == nil {
-			err = b.enterBlockLocked(i, stored, ended, life.Restoring, rs.restoreTask)
+			err = b.enterBlockLocked(i, stored, ended, life.Restoring, restoreTask)
 		}
 		if isUnreadable(err) {
 			b.setAsideLocked(err)
@@ -179,6 +191,16 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		b.beginLocked()
 	}
 	return nil
+}
+
+// awaitsChanges reports whether a worker may have changes of one of the block's tasks that the master
+// hasn't received.
+func (b *restoredBlock) awaitsChanges() bool { return b.active && b.keepsChanges }
+
+// restoreCancelledTask restores a task that must not run on, even if no request to stop it was recorded.
+func (rs *restore) restoreCancelledTask(t *task) {
+	rs.stops[t.ID] = cmp.Or(rs.stops[t.ID], tasks.StopCancel)
+	rs.restoreTask(t)
 }
 
 // resumePauses continues the pauses after the tasks of b that ended shortly before the restart.

@@ -67,11 +67,15 @@ func (rm *room) free(d demand) bool {
 	m.mu.Unlock()
 
 	s := rm.shortage(d)
-	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, rules.Step), rules.Reserve)) > 0
+	bytes := min(max(s.Bytes, rules.Step), rules.Reserve)
+	made := m.cfg.Contents.Reclaim(bytes) > 0
 	if !made {
 		m.mu.Lock()
 		made = rm.removeForLocked(d, s)
 		m.mu.Unlock()
+	}
+	if c, ok := m.cfg.Contents.(protectingContents); ok && !made {
+		made = c.ReclaimProtected(bytes) > 0
 	}
 
 	if made {
@@ -79,6 +83,12 @@ func (rm *room) free(d demand) bool {
 	}
 	m.cfg.Contents.Settle()
 	return made
+}
+
+// protectingContents is implemented by a Contents that shares its disk with a worker.
+type protectingContents interface {
+	// ReclaimProtected is like Reclaim, but removes the changes that failed tasks have left there.
+	ReclaimProtected(n int64) int64
 }
 
 // storeLocked starts writing records that the journal may refuse. Records that are written later

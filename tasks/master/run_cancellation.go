@@ -45,7 +45,8 @@ func (t *task) setStop(r tasks.StopReason, dropped bool) {
 	}
 }
 
-// stop asks the worker to stop a. It ends a at once if the worker is away.
+// stop asks the worker to stop a. It ends a at once if the worker is away, unless its changes
+// to a project are worth waiting for.
 func (a *attempt) stop(r tasks.StopReason) {
 	switch w := a.worker(); {
 	case a.hasFailed():
@@ -55,6 +56,7 @@ func (a *attempt) stop(r tasks.StopReason) {
 		}
 	case w.link != nil:
 		w.link.SendCancel(a.key(), r)
+	case a.mayReturnChanges(): // the worker is told when it reconnects
 	case w.away():
 		w.noteUnconfirmedStop()
 		a.expectLateCopies()

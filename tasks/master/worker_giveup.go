@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/patience"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -123,7 +124,7 @@ func (a *attempt) maySave() bool {
 // for a task that returns no files.
 func (t *task) timeToSave() time.Duration {
 	what, err := wire.DecodeTask(t.Spec)
-	if err != nil || len(what.AllOutputs()) == 0 {
+	if err != nil || len(what.AllOutputs()) == 0 && !project.KeepsChanges(&what) {
 		return 0
 	}
 

@@ -11,10 +11,15 @@ import (
 // they can be stored with the job.
 
 // KeptChanges is the name of the output that contains a failed task's changes to its project. It is
-// a regular file containing a tree with all its file contents included.
+// a regular file containing a tree that lists all the changes, with the contents of the smallest
+// files. The other files are marked as Apart, and stay on the worker (package leftover), unless the
+// task returns them as outputs.
+//
+// The worker also keeps a copy of the tree, in case the master has no space for it. That copy has
+// the same name in Outcome.Temp, and its blob identifies the set of files on the worker.
 const KeptChanges = ".scagent-changes"
 
-// MaxKeptBytes limits the total size of the changes that are kept from a job's failed tasks.
+// MaxKeptBytes limits the total size of the changes that a master stores for a job's failed tasks.
 const MaxKeptBytes = 64 << 20
 
 // StoringStep is the step that a worker reports when the program of a cancelled task has stopped, and KeptChanges is all

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/clockstep"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -175,12 +177,12 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	}
 
 	// Keep the saved files only if the task fails here for good, in which case they are its result.
-	saved := o.Outputs
+	saved, left := o.Outputs, o.Temp
 	if code != tasks.Lost && code != tasks.Stopped {
 		for i := range saved {
 			w.cfg.Release(&saved[i].Content)
 		}
-		saved = nil
+		saved, left = nil, nil
 	}
 
 	*o = tasks.Outcome{
@@ -188,6 +190,7 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 		Fault:    fault,
 		Text:     text,
 		Outputs:  saved,
+		Temp:     slices.DeleteFunc(left, func(f tasks.OutputFile) bool { return !project.IsKeptChanges(f) }),
 		Started:  o.Started,
 		Finished: o.Finished,
 		User:     o.User,

@@ -261,6 +261,8 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		at.KeepTemp = func(path string) (tasks.Content, error) { return w.keepTemp(ctx, a, path) }
 	}
 
+	w.prepareLeftovers(ctx, a, at)
+
 	if a.task.Stdin != nil {
 		in, done, err := w.openStdin(ctx, a)
 		if err != nil {

@@ -160,6 +160,8 @@ type Config struct {
 	// KeepTemp takes ownership of a temporary output, which stays on this worker (see
 	// tasks.Task.OutputsTemp).
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)
+	// Leftovers keeps the changes of failed tasks. If it is nil, only what the master stores is kept.
+	Leftovers LeftoverStore
 	// GatherTemp fetches many small temporary inputs in bulk, so that Open finds them in the cache.
 	// It may be nil.
 	GatherTemp func(ctx context.Context, master string, files []tasks.Content)

@@ -35,8 +35,9 @@ type Plan struct {
 	// inplace.DeliveredRows.
 	JoblogRow string
 
-	isAlways bool // the task has failed, and all its changes are wanted
-	isTemp   bool // the files are -out-temp files
+	isAlways bool       // the task has failed, and all its changes are wanted
+	kept     *keptFiles // not nil if those changes come from project.KeptChanges
+	isTemp   bool       // the files are -out-temp files
 }
 
 // Place maps a result's path in the task's work directory (Name) to a path on this host (Here).

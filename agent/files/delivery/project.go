@@ -68,19 +68,34 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 		return notes, nil
 	}
 
+	appliesFailure := p.isAlways && !isCopy
+	if appliesFailure && p.kept != nil && t.Reason != tasks.Exit { // don't download what won't be applied
+		refusal, err := r.refusePart(t)
+		return append(notes, refusal...), err
+	}
+
 	site := &projectSite{top: to.Top(), origin: t.Origin.Unescaped(), hasFailed: t.State != tasks.StateDone, isAlways: p.isAlways}
 	s := newStage(r, t, site)
 	defer s.remove()
 
+	if p.kept != nil {
+		s.kept = &keptFiles{returned: p.kept.returned} // withRoom may call this twice
+	}
+
 	c, err := site.stageChanges(ctx, s)
-	if err == nil && p.isAlways && !isCopy && (t.Reason != tasks.Exit || slices.ContainsFunc(s.notes, isPartialNote)) {
+	if gone := s.kept.failure(t); err == nil && appliesFailure && gone != nil {
+		return notes, fmt.Errorf("%w; note: no changes were applied; hint: download the others with: scagent fetch -always -out-dir DIR %s", gone, t.ID.Short())
+	}
+	if err == nil && appliesFailure && (t.Reason != tasks.Exit || slices.ContainsFunc(s.notes, isPartialNote)) {
 		refusal, err := r.refusePart(t)
 		return slices.Concat(notes, slices.DeleteFunc(s.notes, isPartialNote), refusal), err
 	}
+
+	omission := cmp.Or(s.takeOmission(), site.omission())
 	if notes = append(notes, s.notes...); err != nil || len(c.Entries)+len(c.Formers) == 0 {
-		return notes, cmp.Or(err, site.omission())
+		return notes, cmp.Or(err, omission)
 	}
-	c.IsPartial = isCopy || len(r.cfg.Only) > 0 || site.omission() != nil
+	c.IsPartial = isCopy || len(r.cfg.Only) > 0 || omission != nil
 	c.IsDoubtful = notice.IsDoubtful(t)
 	c.JoblogRow = p.JoblogRow
 
@@ -92,7 +107,10 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 	report, err := to.Deliver(ctx, dir, c)
 	r.countWritten(report.Written...)
 	r.tally.Removed += report.Removed
-	return append(notes, report.Notes...), cmp.Or(err, site.omission())
+	if err == nil && omission == nil {
+		r.reportFetched(ctx, t)
+	}
+	return append(notes, report.Notes...), cmp.Or(err, omission)
 }
 
 func isValue(out api.OutputStatus) bool { return out.Name == opaque.ResultName }

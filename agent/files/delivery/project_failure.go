@@ -1,7 +1,9 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -31,10 +33,10 @@ func keptChangesOf(t *api.TaskStatus) *api.OutputStatus {
 }
 
 // selectChanges reduces the outputs of a failed project task to the ones that should be delivered.
-// It reports whether those are all of the task's changes, as with -always.
-func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlways bool) {
+// It sets p.isAlways if those are all of the task's changes, as with -always.
+func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus, p *Plan) {
 	if !hasProject(t) || t.State == tasks.StateDone {
-		return false
+		return
 	}
 
 	kept := keptChangesOf(t)
@@ -43,19 +45,23 @@ func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlwa
 
 	switch {
 	case kept == nil && t.Reason == tasks.Failed: // the program itself succeeded, so the worker collected its changes
-		return r.cfg.Always && r.cfg.Purpose == decide.Fetching
+		p.isAlways = r.cfg.Always && r.isFetch()
 	case kept == nil:
-		return t.Origin.Always && t.Reason == tasks.Exit
+		p.isAlways = t.Origin.Always && t.Reason == tasks.Exit
 	case !r.cfg.Always:
 		r.noteKeptChanges(ctx, t, kept)
-		return false
-	}
+	default:
+		p.isAlways = true
+		p.kept = &keptFiles{returned: t.Outputs}
 
-	packed := *kept
-	packed.Name = "."
-	packed.Type = api.TypeTree
-	t.Outputs = []api.OutputStatus{packed}
-	return true
+		packed := *kept
+		packed.Name = "."
+		packed.Type = api.TypeTree
+		t.Outputs = []api.OutputStatus{packed}
+	}
+	if !p.isAlways {
+		t.LeftChanges = nil
+	}
 }
 
 // noteKeptChanges prepares a note that the changes of a failed task weren't applied. There is only
@@ -64,20 +70,17 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	if r.keptNote != nil {
 		return
 	}
-	names, isPartial, dropped := r.listChanges(ctx, t, kept)
-	if names.Count == 0 && dropped != "" {
-		r.keptNote = &note.Note{Code: note.KeptChanges, Text: dropped}
-		return
-	}
-	if names.Count == 0 && isPartial {
-		r.keptNote = &note.Note{Code: note.KeptChanges, Text: "a failed task's changes weren't kept, because there wasn't enough space; hint: to apply changes even if a task fails, add -always"}
+
+	names, omission := r.listChanges(ctx, t, kept)
+	if names.Count == 0 && omission != "" {
+		r.keptNote = &note.Note{Code: note.KeptChanges, Text: omission}
 	}
 	if names.Count == 0 {
 		return
 	}
 
 	fetch := "scagent fetch -always " + r.shownID(t).Short()
-	if isPartial || t.Reason != tasks.Exit {
+	if omission != "" || t.Reason != tasks.Exit {
 		fetch = "scagent fetch -always -out-dir DIR " + r.shownID(t).Short()
 	}
 
@@ -96,27 +99,26 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	}
 
 	text := fmt.Sprintf("a task %s, so its changes to %s weren't applied; hint: %s", ended, names, ways)
-	if dropped != "" {
-		text += "; note: " + dropped
+	if omission != "" {
+		text += "; note: " + omission
 	}
 	r.keptNote = &note.Note{Code: note.KeptChanges, Text: text}
 }
 
 // listChanges returns the names of the files in kept, the stored changes of a failed task, as far
-// as it can read them. It omits hidden files and caches. isPartial reports that some changes
-// weren't stored. dropped is the worker's note about the files that exceeded the limit, if there is
-// one.
-func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names filetree.NameList, isPartial bool, dropped string) {
-	content, err := r.openContent(ctx, task, kept)
+// as it can read them. It omits hidden files and caches. omission is the tree's note that some
+// changes weren't stored, if it has one.
+func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names filetree.NameList, omission string) {
+	content, size, err := r.openKeptTree(ctx, task, kept)
 	if err != nil {
-		return names, false, ""
+		return names, ""
 	}
 	defer content.Close()
 
 	var written, removed []string
 	caches := map[string]bool{}
 
-	entries := filetree.NewReaderOfSize(content, kept.Size)
+	entries := filetree.NewReaderOfSize(content, size)
 	entries.EachFormer = func(f *filetree.Former) {
 		if f.Removed && !f.Mode.IsDir() {
 			removed = append(removed, f.Name)
@@ -125,12 +127,9 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 
 	for e, text, err := entries.Next(); err == nil; e, text, err = entries.Next() {
 		switch {
-		case text != "":
-			isPartial = isPartial || e.Change == filetree.Partial
-			if e.Name == project.KeptChanges {
-				dropped = text
-			}
-		case e.Mode.IsDir():
+		case e.Change == filetree.Partial:
+			omission = text
+		case text != "", e.Mode.IsDir():
 		case path.Base(e.Name) == local.CacheTag:
 			caches[path.Dir(e.Name)] = true
 		default:
@@ -143,7 +142,7 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 			names.Add(name)
 		}
 	}
-	return names, isPartial, dropped
+	return names, omission
 }
 
 // isByproduct reports whether a project file is hidden, or is inside a directory with a
@@ -192,10 +191,28 @@ func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
 	}
 	err := fmt.Errorf("the changes of task %s weren't applied, because %s; hint: download its files with: scagent fetch -always -out-dir DIR %[1]s", t.ID.Short(), why)
 
-	if r.cfg.Purpose == decide.Fetching {
+	if r.isFetch() {
 		return nil, err
 	}
 	return []note.Note{note.New(note.Partial, "%v", err)}, nil
+}
+
+// isFetch reports whether the caller has asked for the files, so that any missing one is an error.
+func (r *Receiver) isFetch() bool {
+	return r.cfg.Purpose == decide.Fetching || r.cfg.Purpose == decide.Program && r.cfg.Always
+}
+
+// takeOmission returns the error for a fetch that has got only some of a failed task's changes, and
+// removes the note that says so.
+func (s *stage) takeOmission() error {
+	i := slices.IndexFunc(s.notes, isPartialNote)
+	if i < 0 || s.kept == nil || !s.r.isFetch() {
+		return s.kept.failure(s.task)
+	}
+
+	text := s.notes[i].Text
+	s.notes = slices.Delete(s.notes, i, i+1)
+	return cmp.Or(s.kept.failure(s.task), errors.New(text))
 }
 
 func isPartialNote(n note.Note) bool { return n.Code == note.Partial }

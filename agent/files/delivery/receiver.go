@@ -148,7 +148,7 @@ func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (note
 }
 
 func (r *Receiver) deliver(ctx context.Context, t *api.TaskStatus, p Plan) ([]note.Note, error) {
-	p.isAlways = r.selectChanges(ctx, t)
+	r.selectChanges(ctx, t, &p)
 	if len(t.Outputs) == 0 {
 		return nil, nil
 	}

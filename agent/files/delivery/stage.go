@@ -26,7 +26,8 @@ type stage struct {
 	r      *Receiver
 	task   *api.TaskStatus
 	site   site
-	isTemp bool // the files are -out-temp files
+	isTemp bool       // the files are -out-temp files
+	kept   *keptFiles // not nil if the files are the stored changes of a failed task
 
 	files   []*arrival // in the order received
 	byName  map[string]*arrival
@@ -83,6 +84,9 @@ func (s *stage) receive(ctx context.Context) error {
 		outputs = slices.Delete(slices.Clone(outputs), i, i+1)
 	}
 
+	if s.kept != nil {
+		return s.receiveLeftovers(ctx)
+	}
 	if s.isTemp {
 		var err error
 		if outputs, err = s.receiveSmallTemp(ctx, outputs); err != nil {
@@ -103,13 +107,13 @@ func isTree(out api.OutputStatus) bool { return out.Type == api.TypeTree }
 // receiveTree stages the files in a tree, and replaces the task's Outputs with the tree's entries.
 func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
 	s.task.Outputs = nil
-	content, err := s.r.openTree(ctx, s.task, packed)
+	content, size, err := s.openTree(ctx, packed)
 	if err != nil {
 		return err
 	}
 	defer content.Close()
 
-	r := filetree.NewReaderOfSize(content, packed.Size)
+	r := filetree.NewReaderOfSize(content, size)
 	r.EachFormer = func(f *filetree.Former) { s.formers = append(s.formers, f) }
 
 	for ctx.Err() == nil {
@@ -129,6 +133,15 @@ func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error
 		}
 	}
 	return context.Cause(ctx)
+}
+
+func (s *stage) openTree(ctx context.Context, packed *api.OutputStatus) (_ io.ReadCloser, size int64, _ error) {
+	if s.kept != nil {
+		return s.r.openKeptTree(ctx, s.task, packed)
+	}
+
+	content, err := s.r.openTree(ctx, s.task, packed)
+	return content, packed.Size, err
 }
 
 // receiveEntry reads the current entry of a tree.

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/leftover"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
@@ -46,8 +47,9 @@ func (r *Receiver) openTree(ctx context.Context, task *api.TaskStatus, packed *a
 
 // openContent returns the content of a file.
 func (r *Receiver) openContent(ctx context.Context, task *api.TaskStatus, f *api.OutputStatus) (io.ReadCloser, error) {
+	isOnWorker := leftover.SetOf(f.Blob) != ""
 	open := func(offset int64) (io.ReadCloser, error) {
-		if source, canCompare := r.cfg.Agent.(projectSource); canCompare && hasProject(task) && offset == 0 {
+		if source, canCompare := r.cfg.Agent.(projectSource); canCompare && hasProject(task) && offset == 0 && !isOnWorker {
 			return source.GetProjectFile(ctx, task.ID, f.Blob, f.FullName())
 		}
 		return r.cfg.Agent.GetFileFrom(ctx, task.ID, f.Blob, offset)
@@ -58,7 +60,7 @@ func (r *Receiver) openContent(ctx context.Context, task *api.TaskStatus, f *api
 		return io.NopCloser(bytes.NewReader(f.ContentBase64)), nil
 	case r.cfg.Resumer != nil:
 		return r.cfg.Resumer.Download(ctx, open)
-	case r.cfg.Purpose != decide.Following || r.cfg.Followed.IsElsewhere:
+	case r.cfg.Purpose != decide.Following || r.cfg.Followed.IsElsewhere || isOnWorker:
 		return open(0)
 	}
 	return r.cfg.Agent.GetBlob(ctx, f.Blob)

@@ -315,7 +315,8 @@ func (s *Store) Release(c *tasks.Content) {
 //   - POST /scagent/v1/pins with {"master":ID,"reset":BOOL,"add":[HASH…],"remove":[HASH…]} marks
 //     files as in use on their holder for an hour. A master sends its changes, and an empty change
 //     every 30 s. If reset is false and the holder has no pins for that master, it responds with
-//     409.
+//     409. With {"fetched":SET}, it ends the protection of a failed task's changes (package
+//     leftover).
 //
 // # Fetching from other workers
 //

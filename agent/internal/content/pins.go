@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
 // A master pins the temporary files that its jobs need on the workers that hold them, so that those
@@ -28,6 +30,9 @@ type pinChange struct {
 	Reset  bool     `json:"reset,omitempty"` // Add replaces the earlier pins
 	Add    []string `json:"add,omitempty"`   // hashes
 	Remove []string `json:"remove,omitempty"`
+
+	// Fetched ends the protection of a failed task's changes. Such a request changes no pins.
+	Fetched leftover.Set `json:"fetched,omitempty"`
 }
 
 // errNoPins rejects a change without Reset from a master that has no pins here. That happens after
@@ -62,6 +67,11 @@ func (s *Store) ServePins(w http.ResponseWriter, r *http.Request) {
 // changePins applies c. It renews the holds on all of the master's pinned blobs, because a blob
 // that was lost may have been recreated since.
 func (s *Store) changePins(c *pinChange) error {
+	if c.Fetched != "" {
+		s.Blobs.Unprotect(c.Fetched)
+		return nil
+	}
+
 	p := &s.pins
 	p.mu.Lock()
 	defer p.mu.Unlock()

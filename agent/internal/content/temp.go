@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
 // This file transfers the files of tasks.Task.OutputsTemp. They stay on the worker that made them, their holder.
@@ -192,6 +193,9 @@ func (f *remoteFile) request(method string) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if res.StatusCode == want {
+		if method == http.MethodHead && leftover.SetOf(f.content.Blob) != "" { // only the holder knows its size
+			f.content.Size = res.ContentLength
+		}
 		return res.Body, nil
 	}
 

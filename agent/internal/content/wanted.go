@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/leftover"
 	"github.com/scagent/scagent/tasks/store/startup"
 )
 
@@ -123,7 +124,7 @@ func (s *Store) keepPinned(holder string, set *wantedSet) {
 		change.Master = s.Node
 
 		pause := renewInterval
-		if err := s.sendPins(holder, change); err != nil {
+		if err := s.sendPins(w.ctx, holder, change); err != nil {
 			clear(pinned)
 			failures++
 			pause = pinPauses.Nth(failures)
@@ -184,12 +185,18 @@ func (w *wanted) endIfEmpty(holder string) bool {
 	return true
 }
 
-func (s *Store) sendPins(holder string, c *pinChange) error {
+// UnprotectLeftovers tells holder that a failed task's changes have been fetched. If the request
+// fails, the protection just lasts longer.
+func (s *Store) UnprotectLeftovers(ctx context.Context, holder string, set leftover.Set) {
+	s.sendPins(ctx, holder, &pinChange{Fetched: set})
+}
+
+func (s *Store) sendPins(ctx context.Context, holder string, c *pinChange) error {
 	if holder == s.Node {
 		return s.changePins(c)
 	}
 
-	ctx, cancel := context.WithTimeout(s.wanted.ctx, pinTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pinTimeout)
 	defer cancel()
 
 	body, _ := json.Marshal(c) // can't fail for this type

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
 // Backend gives the service access to the jobs of one agent. A method without a comment works like
@@ -67,6 +68,8 @@ type Backend interface {
 	// OpenTempTree fetches small temporary files from the worker holder, packed as one tree of
 	// blobs.
 	OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error)
+	// UnprotectLeftovers lets the worker holder evict a failed task's changes like other cache entries.
+	UnprotectLeftovers(ctx context.Context, holder string, set leftover.Set)
 	DropFiles(id tasks.ID) error
 	Removal(run tasks.ID) *tasks.Removal
 	Storage() master.Storage

@@ -49,6 +49,10 @@ func (svc *Service) Receipt(ctx context.Context, ref Ref, receipt api.Receipt) (
 			return kept, err
 		}
 
+		if ref.ID != run.ID() { // a receipt for a whole job doesn't cover the changes of its failed tasks
+			svc.unprotectLeftovers(ctx, ref.ID)
+		}
+
 		kept.For, err = run.KeepFetched(ctx, ref.ID)
 		if err != nil || !kept.For.IsZero() {
 			return kept, err

@@ -12,11 +12,16 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
 // tempOf returns the temporary file with the given hash that t left on its worker, or nil if there
-// is none.
+// is none. For one of a failed task's changes, the size is unknown.
 func tempOf(t *tasks.Result, hash string) *tasks.Content {
+	if set := leftoversOf(t); set != "" && set == leftover.SetOf(hash) {
+		return &tasks.Content{Blob: hash, Holder: t.WorkerID}
+	}
+
 	for _, f := range t.Temp {
 		if f.Blob == hash {
 			return &tasks.Content{Blob: hash, Size: f.Size, Holder: t.WorkerID}
@@ -25,8 +30,27 @@ func tempOf(t *tasks.Result, hash string) *tasks.Content {
 	return nil
 }
 
+// leftoversOf returns the set of blobs in which t has left its changes on its worker, or "".
+func leftoversOf(t *tasks.Result) leftover.Set {
+	if len(t.Temp) == 0 {
+		return ""
+	}
+	return leftover.SetOf(t.Temp[0].Blob) // a failed task has no other temporary files
+}
+
+// unprotectLeftovers tells the worker of a task that the changes it has left there were fetched.
+func (svc *Service) unprotectLeftovers(ctx context.Context, task tasks.ID) {
+	if t, err := svc.backend.Task(task); err == nil && leftoversOf(&t) != "" {
+		svc.backend.UnprotectLeftovers(ctx, t.WorkerID, leftoversOf(&t))
+	}
+}
+
 // openTemp opens a file that a task has left on its worker.
 func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) (io.ReadSeekCloser, error) {
+	what := "-out-temp file"
+	if leftoversOf(t) != "" {
+		what = "file"
+	}
 
 	f, err := svc.backend.OpenTemp(ctx, tempOf(t, hash))
 
@@ -35,11 +59,11 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 	case !errors.As(err, &missing):
 		return f, err
 	case missing.Lost:
-		text := fmt.Sprintf("%s no longer has this -out-temp file; hint: run the job that created it again", t.Worker)
+		text := fmt.Sprintf("%s no longer has this %s; hint: run the job that created it again", t.Worker, what)
 		return nil, &api.Error{Code: api.CodeTempLost, Message: text, Status: http.StatusGone}
 	}
 
-	text := fmt.Sprintf("this -out-temp file is on %s, which isn't responding; hint: try again when it is back", t.Worker)
+	text := fmt.Sprintf("this %s is on %s, which isn't responding; hint: try again when it is back", what, t.Worker)
 	return nil, &api.Error{Code: api.CodeTempUnreachable, Message: text, Status: http.StatusBadGateway}
 }
 
@@ -85,7 +109,9 @@ func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes [
 	for _, f := range maker.Temp {
 		made[f.Blob] = true
 	}
-	hashes = slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return !made[hash] })
+	set := leftoversOf(maker)
+	isMade := func(hash string) bool { return made[hash] || set != "" && leftover.SetOf(hash) == set }
+	hashes = slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return !isMade(hash) })
 
 	packed, err := svc.backend.OpenTempTree(ctx, maker.WorkerID, hashes)
 	if err != nil { // the client's requests for single files will find a copy or report why

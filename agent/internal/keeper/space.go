@@ -33,7 +33,7 @@ func (k *Keeper) freeBytes() int64 {
 // keepRoomForLog evicts unused cache entries in advance, because a write to the Raft log doesn't
 // make the caches free space.
 func (k *Keeper) keepRoomForLog() {
-	if k.cfg.Caches.SpareBytes() == 0 {
+	if k.cfg.Caches.SpareBytes()+k.cfg.Caches.ProtectedBytes() == 0 {
 		return
 	}
 	if missing := minFreeBytes - k.cfg.FreeBytes(filepath.Dir(k.cfg.Dir)); missing > 0 {

@@ -49,20 +49,6 @@ func TestKilledAndHaltedTasksKeepNoChanges(t *testing.T) {
 	})
 }
 
-func TestDroppedChangeIsNamed(t *testing.T) {
-	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.cancelAfterStart("", "write,log,epoch large,model,"+strings.Repeat("x", 65))
-
-		for _, line := range []string{"fetch last", "fetch -always -out-dir peek last"} {
-			said := p.line("%s", line).stderr
-			if !strings.Contains(said, `"model" wasn't stored`) || !strings.Contains(said, `-out-always "model"`) {
-				t.Errorf("%s prints %q, want the name of the dropped file and a way to keep it", line, said)
-			}
-		}
-		p.wantFiles("peek/log=epoch")
-	})
-}
-
 func TestStoredChangesDoNotHoldUpNextJob(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.Delay(200 * time.Millisecond)

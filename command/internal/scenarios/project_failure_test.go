@@ -90,37 +90,6 @@ func TestAlwaysNeedsProject(t *testing.T) {
 	})
 }
 
-// Each of its steps writes 16 MiB.
-func largeFiles(names ...string) (steps string) {
-	for _, name := range names {
-		steps += " large," + name + "," + strings.Repeat("x", 16)
-	}
-	return steps
-}
-
-func TestPartOfKeptChangesIsNotAppliedInPlace(t *testing.T) {
-	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.says(1, "submit -project edit write,log,failed"+largeFiles("a", "b", "c", "d")+" fail", `"a", "b", "c", "log" weren't applied`)
-
-		p.says(1, "fetch -always last", "only some of them were kept")
-		p.wantFiles("")
-
-		p.run(0, "fetch -always -out-dir peek last log")
-		p.wantFiles("peek/log=failed")
-	})
-}
-
-func TestJobKeepsLimitedChanges(t *testing.T) {
-	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.run(2, "map -project -j 1 edit%s fail ::: 1 2", largeFiles("{}-a", "{}-b", "{}-c"))
-
-		p.says(1, "fetch -always last", "only some of them were kept")
-		if got := filesBelow(p.top); strings.Count(got, "=") != 3 {
-			t.Errorf("the project has %s, want the three files of the first task", got)
-		}
-	})
-}
-
 func TestFailureGetsTheHintThatFits(t *testing.T) {
 	for _, c := range []struct{ had, flags, complaint, want string }{
 		{"write,.git/HEAD", "", "fatal: not a git repository", "../.git is outside the project"},
@@ -142,7 +111,7 @@ func TestFailureGetsTheHintThatFits(t *testing.T) {
 }
 
 func TestFailureDoesNotWaitForRoomForItsChanges(t *testing.T) {
-	for node, want := range map[int]string{submitter: "weren't kept", 2: "failed"} {
+	for node, want := range map[int]string{submitter: `"a" weren't applied`, 2: "failed"} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			full := filepath.Join(p.stateDir(node), "blobs")
 			defer fulldisk.Free(full)

@@ -44,8 +44,15 @@ func inProjectPool(t *testing.T, test func(*testing.T, *projectPool)) {
 }
 
 func inProjectPoolWith(t *testing.T, keepers []string, test func(*testing.T, *projectPool)) {
+	inProjectPoolConfigured(t, keepers, func(*agent.Config) {}, test)
+}
+
+func inProjectPoolConfigured(t *testing.T, keepers []string, configure func(*agent.Config), test func(*testing.T, *projectPool)) {
 	p := &projectPool{}
-	withEditors := func(_ int, cfg *agent.Config) { cfg.Network = editingHost{cfg.Network.(trainingHost).Host, p} }
+	withEditors := func(_ int, cfg *agent.Config) {
+		cfg.Network = editingHost{cfg.Network.(trainingHost).Host, p}
+		configure(cfg)
+	}
 
 	inSavingPool(t, keepers, func(t *testing.T, s *savingPool) {
 		t.Cleanup(func() { inplace.AfterStep = func() {} })

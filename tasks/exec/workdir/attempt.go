@@ -316,7 +316,8 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 
 	changes := d.keepChanges(ctx, a, out.Code) // first, because collecting outputs moves files away
 	collectInto(ctx, a, out, d.Collect)
-	out.Outputs = append(out.Outputs, changes...)
+	out.Outputs = append(out.Outputs, changes.Files...)
+	out.Temp = append(out.Temp, changes.Temp...)
 }
 
 func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context, *tasks.Attempt) (Collected, error)) {

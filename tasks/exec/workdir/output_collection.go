@@ -149,14 +149,14 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 		}
 	}
 
-	if d.keepsChanges && len(c.items)+len(c.formers) == 0 {
+	if d.keeping != nil && len(c.items)+len(c.formers) == 0 {
 		return c.out, nil
 	}
 	if d.beforeKeeping != nil {
 		d.beforeKeeping()
 	}
-	if d.keepsChanges {
-		c.limitKeptChanges()
+	if d.keeping != nil {
+		c.chooseLeftovers()
 	}
 
 	err = c.keepAll()
@@ -198,10 +198,11 @@ type collector struct {
 	out     Collected
 
 	// These are empty without a project.
-	formers        []*filetree.Former
-	times          ranking
-	repositories   map[string]bool // used by addRepository
-	droppedChanges string          // the note from limitKeptChanges, if it left out files
+	formers      []*filetree.Former
+	times        ranking
+	repositories map[string]bool // used by addRepository
+	isTooLarge   map[string]bool // set by chooseLeftovers
+	leftovers    []int           // the indexes of the items that stay on the worker after a failure
 
 	// Outputs move to the staging directory, which the task's user cannot reach, so that
 	// nobody can replace them while the agent reads them.

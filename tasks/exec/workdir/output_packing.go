@@ -11,7 +11,6 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -48,7 +47,7 @@ func (c *collector) pack() error {
 
 	out := tasks.OutputFile{Name: ".", Mode: tasks.TreeMode}
 	if err = errors.Join(p.w.Close(), b.Flush(), f.Close()); err == nil {
-		out.Content, err = c.a.Keep(c.pathOf(name))
+		out.Content, err = c.keepTree(name)
 	}
 	if err != nil {
 		return internal("collect outputs", err)
@@ -56,6 +55,13 @@ func (c *collector) pack() error {
 
 	c.out.Files = append(c.out.Files, out)
 	return nil
+}
+
+func (c *collector) keepTree(staged string) (tasks.Content, error) {
+	if c.dir.keeping != nil {
+		return c.keepTreeOfChanges(staged)
+	}
+	return c.a.Keep(c.pathOf(staged))
 }
 
 // packNotes adds the notes about missing and skipped outputs to the tree. It ignores write errors,
@@ -67,10 +73,7 @@ func (c *collector) packNotes(w *filetree.Writer) {
 	for _, n := range c.out.Notes {
 		w.Note(n)
 	}
-	switch {
-	case c.droppedChanges != "":
-		w.NoteOn(&filetree.Entry{Name: project.KeptChanges, Change: filetree.Partial}, c.droppedChanges)
-	case c.out.Incomplete && c.a.Task.Project != nil && (c.dir.keepsChanges || c.a.Task.Always):
+	if c.out.Incomplete && c.a.Task.Project != nil && (c.dir.keeping != nil || c.a.Task.Always) {
 		w.NotePartial()
 	}
 	if c.out.unnoted > 0 {
@@ -148,7 +151,12 @@ func (p *treePacker) addFile(e *filetree.Entry, i int) error {
 		return p.w.Add(e)
 	}
 
-	if staysApart(e.Name, st) && !p.dir.keepsChanges {
+	if p.omitsContent(i, st) {
+		e.Apart = true
+		return p.w.Add(e)
+	}
+
+	if staysApart(e.Name, st) && p.dir.keeping == nil {
 		out := tasks.OutputFile{Name: e.Name}
 		if err := p.keepFile(&out, i, p.a.Keep); err != nil {
 			return err

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
+	"io/fs"
 	"slices"
-
-	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -40,25 +39,25 @@ func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 }
 
 // keepChanges packs a project's changes into the output project.KeptChanges, if the program changed
-// something and then failed or was stopped. It ignores errors, which only lose the changes, so that
-// the program's own failure remains the outcome.
-func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code) []tasks.OutputFile {
+// something and then failed or was stopped. If that fails, the output only contains the error, so
+// that the program's own failure remains the outcome.
+func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code) Collected {
 	if !project.KeepsChanges(a.Task) || appliesAlways(a.Task, code) {
-		return nil
+		return Collected{}
 	}
 
 	switch code {
 	case tasks.Exit, tasks.Signalled:
 	case tasks.Timeout, tasks.Cancelled: // ctx has ended too
 		if !wantsSavedFiles(ctx, a) {
-			return nil
+			return Collected{}
 		}
 
 		var cancel context.CancelFunc
 		ctx, cancel = untilKilled(ctx, a)
 		defer cancel()
 	default:
-		return nil
+		return Collected{}
 	}
 
 	// A user who has pressed Ctrl-C needn't wait while the changes are packed and downloaded.
@@ -66,71 +65,108 @@ func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code
 		d.beforeKeeping = func() { a.Waiting(project.StoringStep) }
 	}
 
-	d.keepsChanges = true
+	// Packing copies the files, so it may only use a part of the free space.
+	d.keeping = &keeping{packedBytes: min(project.MaxKeptBytes, budget.FreeBytes(ctx)/4), always: a.Task.OutputsAlways}
 	defer func() {
-		d.keepsChanges = false
+		d.keeping = nil
 		d.beforeKeeping = nil
 	}()
 
-	got, _ := d.Collect(ctx, afterFailure(a, true))
+	got, err := d.Collect(ctx, afterFailure(a, true))
+	if err != nil && ctx.Err() == nil { // for example, another task has filled the disk
+		d.keeping.packedBytes = 0
+		got, err = d.Collect(ctx, afterFailure(a, true))
+	}
+	if err != nil {
+		lost := filetree.OnlyPartialNote(fmt.Sprintf("the task's changes couldn't be stored: %v", err))
+		got.Files = []tasks.OutputFile{{Content: tasks.Content{Inline: lost}}}
+	}
+
 	for i := range got.Files {
 		got.Files[i].Name = project.KeptChanges
 		got.Files[i].Mode = 0o600
 	}
-	return got.Files
+	return got
 }
 
-// limitKeptChanges drops the largest changed files until the rest fit in project.MaxKeptBytes, and
-// records a note that lists the largest of the dropped files.
-func (c *collector) limitKeptChanges() {
+// keeping tells Collect how to pack the output project.KeptChanges.
+type keeping struct {
+	packedBytes int64    // limits the size of the tree
+	always      []string // Task.OutputsAlways, which are collected afterwards
+}
+
+// chooseLeftovers selects the largest changed files to stay on the worker, until the rest fit in
+// the tree.
+func (c *collector) chooseLeftovers() {
 	const headBytes = 64 // size of an entry's header, without the name
 
-	sizes := map[string]int64{}
-	for _, it := range c.items {
-		sizes[it.name] = headBytes + int64(len(it.name))
-		if st, err := c.stat(it.name); err == nil && st.Mode().IsRegular() {
-			sizes[it.name] += st.Size()
-		}
-	}
-
-	left := int64(project.MaxKeptBytes)
+	free := c.dir.keeping.packedBytes
 	for _, f := range c.formers {
-		left -= 2*headBytes + int64(len(f.Name))
+		free -= 2*headBytes + int64(len(f.Name))
 	}
 
-	bySize := slices.SortedStableFunc(slices.Values(c.items), func(a, b item) int { return cmp.Compare(sizes[a.name], sizes[b.name]) })
-	var dropped []string
-	for _, it := range bySize {
-		if left -= sizes[it.name]; left < 0 {
-			delete(sizes, it.name)
-			dropped = append(dropped, it.name)
+	type file struct {
+		name string
+		size int64
+	}
+	var files []file
+	for _, it := range c.items {
+		free -= headBytes + int64(len(it.name))
+		if st, err := c.stat(it.name); err == nil && st.Mode().IsRegular() && st.Size() > 0 {
+			files = append(files, file{it.name, st.Size()})
 		}
 	}
-	if len(dropped) == 0 {
-		return
-	}
 
-	slices.Reverse(dropped)
-	c.out.Incomplete = true
-	c.droppedChanges = describeDropped(c.a.Task.Project, dropped)
-	c.items = slices.DeleteFunc(c.items, func(it item) bool { return sizes[it.name] == 0 })
+	slices.SortStableFunc(files, func(a, b file) int { return cmp.Compare(a.size, b.size) })
+	c.isTooLarge = map[string]bool{}
+	for _, f := range files {
+		if free -= f.size; free < 0 {
+			c.isTooLarge[f.name] = true
+		}
+	}
 }
 
-// describeDropped returns the note about the files that didn't fit in project.MaxKeptBytes. names
-// must list the largest file first.
-func describeDropped(p *tasks.Project, names []string) string {
-	var list filetree.NameList
-	for _, name := range names {
-		list.Add(name)
+// omitsContent reports whether the tree of a failed task's changes lists item i without its
+// content. It adds the item to c.leftovers, unless the task returns the file anyway.
+func (c *collector) omitsContent(i int, st fs.FileInfo) bool {
+	name := c.items[i].name
+	if !c.isTooLarge[name] {
+		return false
 	}
 
-	// Patterns on the command line are relative to the directory in which the task starts.
-	pattern, err := filepath.Rel(cmp.Or(p.Start, "."), names[0])
-	if err != nil {
-		pattern = names[0]
+	if slices.ContainsFunc(c.dir.keeping.always, func(pattern string) bool { return filetree.Selects(pattern, name) }) {
+		return staysApart(name, st) // otherwise it is returned inside another tree
+	}
+	c.leftovers = append(c.leftovers, i)
+	return true
+}
+
+// keepTreeOfChanges passes the staged tree of a failed task's changes to a.Keep. It moves a copy of
+// the tree, and the files that the tree omits, into the worker's cache. Errors in that are ignored,
+// because whoever fetches the changes is told which files are missing.
+func (c *collector) keepTreeOfChanges(staged string) (tasks.Content, error) {
+	spare := staged + ".spare"
+	if err := c.parent.Link(staged, spare); err != nil {
+		c.copyStaged(staged, spare)
 	}
 
-	return fmt.Sprintf("%s %s stored, because a job keeps only %s of the changes of failed tasks; "+
-		"hint: next time, list the files that you need, as in: -out-always %.200q",
-		list, tasks.Plural(list.Count, "wasn't", "weren't"), humanize.IBytes(project.MaxKeptBytes), filepath.ToSlash(pattern))
+	tree, err := c.a.Keep(c.pathOf(staged))
+	isAllInResult := tree.Blob == "" && len(c.leftovers) == 0
+	if err != nil || isAllInResult || c.a.Leave == nil {
+		return tree, err
+	}
+
+	left, err := c.a.Leave(c.pathOf(spare), project.KeptChanges)
+	if err != nil || left.Size != tree.Len() {
+		return tree, nil
+	}
+	c.out.Temp = []tasks.OutputFile{{Name: project.KeptChanges, Mode: 0o600, Content: left}}
+
+	for _, i := range c.leftovers {
+		name := c.items[i].name
+		if c.ctx.Err() == nil && name != project.KeptChanges {
+			c.keepFile(&tasks.OutputFile{Name: name}, i, func(path string) (tasks.Content, error) { return c.a.Leave(path, name) })
+		}
+	}
+	return tree, nil
 }

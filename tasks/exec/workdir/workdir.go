@@ -38,8 +38,8 @@ type Dir struct {
 	ofCall   bool             // the Dir receives one call's inputs, in a Resident's directory
 	unlisted string           // a name at the top that a topWalk skips; may be empty
 
-	keepsChanges  bool   // Collect is packing the output project.KeptChanges
-	beforeKeeping func() // called once Collect has found changes to pack; may be nil
+	keeping       *keeping // set while Collect is packing the output project.KeptChanges
+	beforeKeeping func()   // called once Collect has found changes to pack; may be nil
 
 	spare        *spare // nil unless the directory was lent by Spares
 	hasElsewhere bool   // Elsewhere was called

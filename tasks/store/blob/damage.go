@@ -86,6 +86,9 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 	if e.staged {
 		return s.verifyStaged(hash, e, f, trust)
 	}
+	if e.leftovers != nil {
+		return s.verifyLeftover(hash, e, f)
+	}
 	if IsUnhashed(hash) {
 		return s.checkSum(hash, e, f)
 	}

@@ -68,6 +68,8 @@
 //   - A task's output file is removed as soon as its last holder calls Discard.
 //   - A staged blob is removed when it is released. CacheResult keeps its contents in the cache.
 //   - A blob from KeepTemp is held for FreshTime, and then becomes part of the cache.
+//   - A blob from Leave is protected until it is fetched or superseded, and then becomes part of
+//     the cache. It has neither a hash nor a checksum (leftovers.go).
 //   - A fetched blob stays in the cache for the next Fetch. Package budget evicts the least
 //     recently used blobs that nobody holds. PutCached adds a blob to this cache, and PutRetained
 //     does so when the blob's job has ended.
@@ -83,6 +85,7 @@
 //	DIR/staged-NAME            a staged blob
 //	DIR/marks-NAME             the marks of a staged blob, after Sync
 //	DIR/temp-HASH              the label of a blob from KeepTemp
+//	DIR/leftovers-SET          the description of the blobs from Leave whose names start with SET
 //	DIR/incoming-NAME-N        an incomplete download of the blob with this hash or name
 //	DIR/incoming-N             any other incomplete blob; Open removes it
 //	DIR-families.json          the members of each family (Kin)

@@ -75,6 +75,11 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	defer f.Close()
 
+	if e.leftovers != nil { // it has no marks
+		http.ServeContent(w, r, "", time.Time{}, f)
+		return
+	}
+
 	s.mu.Lock()
 	compute := e.marks
 	vouches := e.vouchesLocked() && r.Header.Get(vouchHeader) != ""

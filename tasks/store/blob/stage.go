@@ -29,15 +29,19 @@ func (s *Store) Stage(path string) (name string, size int64, err error) {
 		return "", 0, fmt.Errorf("blob store: %s is not a regular file", path)
 	}
 
-	return s.stage(st.Size(), func(to string) error {
-		if err := os.Rename(path, to); err == nil {
-			return nil
-		}
-		if err := copyFile(path, to); err != nil {
-			return err
-		}
-		return os.Remove(path)
-	})
+	return s.stage(st.Size(), func(to string) error { return moveFile(path, to) })
+}
+
+// moveFile renames a file, or copies and removes it if that fails.
+func moveFile(from, to string) error {
+	if err := os.Rename(from, to); err == nil {
+		return nil
+	}
+	if err := copyFile(from, to); err != nil {
+		os.Remove(to)
+		return err
+	}
+	return os.Remove(from)
 }
 
 // StageBytes stores b as a staged blob, as Stage does with a file.

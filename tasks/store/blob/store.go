@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/leftover"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 )
@@ -82,15 +83,16 @@ type Store struct {
 	startWriting func(f *os.File, at, n int64) // tests replace it
 
 	// mu guards the fields below. Except in Open, lend and breakSnapshotsLocked, it is not held over I/O.
-	mu       sync.Mutex
-	blobs    map[string]*entry    // by hash; a partial download's key is its name with the prefix incoming
-	lastN    uint64               // the highest N used in a file name of the form HASH-N
-	fetched  int                  // the number of downloads that Fetch has started
-	unused   list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
-	fetching map[string]*transfer // by hash
-	damaged  map[string]bool      // hashes of blobs that were found damaged, and haven't been stored again
-	removing []string             // paths from removeLaterLocked that may still exist
-	removed  *sync.Cond           // on mu; signals that removing is empty, or that trimming has ended
+	mu        sync.Mutex
+	blobs     map[string]*entry    // by hash; a partial download's key is its name with the prefix incoming
+	lastN     uint64               // the highest N used in a file name of the form HASH-N
+	fetched   int                  // the number of downloads that Fetch has started
+	unused    list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
+	fetching  map[string]*transfer // by hash
+	damaged   map[string]bool      // hashes of blobs that were found damaged, and haven't been stored again
+	leftovers map[leftover.Set]*leftoverSet
+	removing  []string   // paths from removeLaterLocked that may still exist
+	removed   *sync.Cond // on mu; signals that removing is empty, or that trimming has ended
 
 	snapshots []*Snapshot // the open ones
 	lastSyncs *syncGroup
@@ -127,6 +129,8 @@ type entry struct {
 	kin     *Kin        // set by Relate for a staged blob; may be nil
 	lastUse time.Time   // when its hold count last changed
 
+	leftovers *leftoverSet // constant; nil unless it came from Leave
+
 	isRetained bool // it came from PutRetained, and enters the cache when it expires
 
 	pins       int  // how many of the holds are from HoldTemp
@@ -157,14 +161,15 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 // OpenWithBudget opens a Store like Open, but its cache shares the budget b with other caches.
 func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s := &Store{
-		dir:      dir,
-		grace:    Grace,
-		budget:   b,
-		create:   os.CreateTemp,
-		unlink:   os.Remove,
-		blobs:    make(map[string]*entry),
-		fetching: make(map[string]*transfer),
-		damaged:  make(map[string]bool),
+		dir:       dir,
+		grace:     Grace,
+		budget:    b,
+		create:    os.CreateTemp,
+		unlink:    os.Remove,
+		blobs:     make(map[string]*entry),
+		fetching:  make(map[string]*transfer),
+		damaged:   make(map[string]bool),
+		leftovers: make(map[leftover.Set]*leftoverSet),
 	}
 	s.startWriting = startWriting
 	s.freeBytes = freeBytes
@@ -176,6 +181,7 @@ func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s.mu.Lock()
 	err := s.loadLocked()
 	s.mu.Unlock()
+	s.protectLoaded()
 	s.Settle()
 	if err != nil {
 		s.stop()
@@ -200,6 +206,8 @@ func (s *Store) loadLocked() error {
 	if err != nil {
 		return err
 	}
+
+	s.loadLeftoversLocked(files)
 	for _, f := range files {
 		if err := s.loadFileLocked(f); err != nil {
 			return err
@@ -243,6 +251,11 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 		return os.Remove(path)
 	}
 
+	set := s.leftovers[leftover.SetOf(hash)]
+	if set == nil && leftover.SetOf(hash) != "" { // its marker couldn't be written
+		return os.Remove(path)
+	}
+
 	if part {
 		hash = incoming + hash
 		n = 0
@@ -263,6 +276,9 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	}
 	if IsUnhashed(hash) {
 		s.trustUnhashed(e)
+	}
+	if set != nil {
+		set.add(hash, e, st)
 	}
 	s.startGraceLocked(hash, e)
 	if fetched { // the cache removes the oldest first
@@ -349,6 +365,9 @@ func (s *Store) addLocked(hash string, e *entry) {
 func (s *Store) dropLocked(hash string, e *entry) {
 	if e.expiry != nil {
 		e.expiry.Stop()
+	}
+	if e.leftovers != nil {
+		s.forgetLeftoverLocked(hash, e.leftovers)
 	}
 	s.uncacheLocked(e)
 	delete(s.blobs, hash)

@@ -22,9 +22,10 @@ type Config struct {
 }
 
 // Budget removes the unused entries of caches. It is safe for concurrent use. A nil *Budget removes nothing.
-// A cache must not hold its own lock while it calls a method other than ReleaseAfter.
+// A cache must not hold its own lock while it calls a method other than ReleaseAfter or Protect.
 type Budget struct {
-	brief briefHolds
+	brief     briefHolds
+	protected protections
 
 	cfg  Config         // constant
 	quit chan struct{}  // closed by Close
@@ -72,6 +73,7 @@ func (b *Budget) Close() {
 	}
 	b.mu.Unlock()
 
+	b.protected.stopTimers()
 	b.endRuns(func(RunID) bool { return true })
 	b.wg.Wait()
 }

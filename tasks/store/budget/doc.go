@@ -6,7 +6,7 @@
 // that are in use are never removed, and don't count towards the limit.
 //
 // Trim keeps the unused entries within the limit. MakeRoom removes more of them when the disk is
-// full.
+// full. Entries that exist nowhere else can be protected, and are then removed last (protect.go).
 //
 // # Attempts
 //

@@ -64,10 +64,15 @@ func (b *Budget) trimOnce() (removed bool) {
 }
 
 // MakeRoom tries to free the given number of bytes, and returns how many were freed. It calls
-// Shrink, and then frees the remainder from the surpluses (see Surplus).
+// Shrink, and then frees the remainder from the surpluses (see Surplus). Only if that frees
+// nothing, it calls FreeProtected.
 func (b *Budget) MakeRoom(bytes int64) (freed int64) {
 	freed = b.Shrink(bytes)
-	return freed + b.freeSurpluses(bytes-freed)
+	freed += b.freeSurpluses(bytes - freed)
+	if freed == 0 {
+		return b.FreeProtected(bytes)
+	}
+	return freed
 }
 
 // Shrink removes unused entries until it has freed the given number of bytes, or none are left. If
@@ -96,6 +101,7 @@ func (b *Budget) Clear() (removed []Entry) {
 
 	b.endIdleProcesses()
 	b.brief.releaseAll()
+	b.protected.endAll()
 	for _, r := range b.allSurpluses() {
 		removed = append(removed, r.Clear()...)
 	}

@@ -11,6 +11,8 @@ const (
 	// of the disk, but at most maxReserveBytes.
 	reserveDivisor  = 10
 	maxReserveBytes = 256 << 20
+	// Protected entries are only removed to keep 1/protectedDivisor of that reserve free.
+	protectedDivisor = 8
 
 	// fullBytes is the free space below which a disk is treated as full. File systems refuse writes
 	// before they report 0.
@@ -60,9 +62,10 @@ func EnsureFree(ctx context.Context, bytes int64) {
 	}
 }
 
-// CanFree reports whether the disk would have room for the given bytes without its unused entries.
+// CanFree reports whether the disk would have room for the given bytes without its unused and
+// protected entries.
 func (b *Budget) CanFree(bytes int64) bool {
-	return b == nil || !b.disk().hasLess(bytes-b.UnusedBytes())
+	return b == nil || !b.disk().hasLess(bytes-b.UnusedBytes()-b.ProtectedBytes())
 }
 
 // Space returns the free bytes of the disk, and how many of them should stay free for the writes of
@@ -74,6 +77,17 @@ func (b *Budget) Space() (free, reserve int64) {
 		}
 	}
 	return math.MaxInt64 / 2, 0
+}
+
+// FreeBytes returns the free bytes of the disk as Space does, for the attempt in ctx.
+func FreeBytes(ctx context.Context) int64 {
+	var b *Budget
+	if a := attemptOf(ctx); a != nil {
+		b = a.b
+	}
+
+	free, _ := b.Space()
+	return free
 }
 
 func reserveOf(totalBytes int64) int64 { return min(totalBytes/reserveDivisor, maxReserveBytes) }
@@ -116,7 +130,7 @@ func (b *Budget) check() time.Duration {
 	}
 
 	reserve := min(d.TotalBytes/reserveDivisor, maxReserveBytes)
-	if d.hasLess(reserve) && b.SpareBytes() > 0 {
+	if d.hasLess(reserve) && b.SpareBytes() > 0 || d.hasLess(reserve/protectedDivisor) && b.ProtectedBytes() > 0 {
 		b.restoreReserve(reserve, d)
 	}
 	b.Trim() // the default limit falls with the free space
@@ -135,6 +149,7 @@ func (b *Budget) restoreReserve(reserve int64, d Disk) {
 	before := b.freed.Load()
 	b.evict(reserve - d.FreeBytes)
 	b.freeSurpluses(reserve - b.disk().FreeBytes)
+	b.FreeProtected(reserve/protectedDivisor - b.disk().FreeBytes)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -180,5 +195,8 @@ func (a *Attempt) MakeRoom() bool {
 	a.b.releaseRuns()
 	a.b.evict(math.MaxInt64)
 	a.b.freeSurpluses(math.MaxInt64)
+	if a.b.freed.Load() == a.freedBefore { // otherwise the retry may not need the protected entries' space
+		a.b.FreeProtected(math.MaxInt64)
+	}
 	return a.b.freed.Load() > a.freedBefore
 }

@@ -1,6 +1,7 @@
 package filetree
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 	"io/fs"
@@ -152,6 +153,16 @@ func (w *Writer) Bytes(e *Entry, content []byte) error {
 // task's changes.
 func (w *Writer) NotePartial() error {
 	return w.NoteOn(&Entry{Change: Partial}, "only some of the task's changes were kept")
+}
+
+// OnlyPartialNote returns a tree that contains nothing but a note, marked as Partial, which says why
+// a failed task's changes are missing.
+func OnlyPartialNote(text string) []byte {
+	var packed bytes.Buffer
+	w := NewWriter(&packed) // writing to a buffer can't fail
+	w.NoteOn(&Entry{Change: Partial}, text)
+	w.Close()
+	return packed.Bytes()
 }
 
 // File adds a file of e.Size bytes with the content of f. If f has grown since, the extra bytes are

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
 // This file has the methods with which a Backend acts as a lone agent without further services. To
@@ -65,6 +66,9 @@ func (*Backend) OpenTemp(context.Context, *tasks.Content) (io.ReadSeekCloser, er
 func (*Backend) OpenTempTree(context.Context, string, []string) (io.ReadCloser, error) {
 	return nil, errors.ErrUnsupported
 }
+
+// UnprotectLeftovers does nothing.
+func (*Backend) UnprotectLeftovers(context.Context, string, leftover.Set) {}
 
 // Keep fails.
 func (*Backend) Keep(context.Context, api.KeepRequest) error { return errNotServed }

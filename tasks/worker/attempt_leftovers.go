@@ -1,0 +1,36 @@
+package worker
+
+import (
+	"context"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/leftover"
+)
+
+// LeftoverStore keeps the changes of failed tasks on this worker. *blob.Store implements it.
+type LeftoverStore interface {
+	Leave(ctx context.Context, l *blob.Leftovers, path, name string) (tasks.Content, error)
+	RemoveLeftovers(task tasks.ID)
+}
+
+// prepareLeftovers sets at.Leave for a task that keeps its changes if it fails. It removes the
+// changes of the task's earlier attempts, which nobody can fetch, and whose space this attempt is
+// likely to need.
+func (w *Worker) prepareLeftovers(ctx context.Context, a *attempt, at *tasks.Attempt) {
+	store := w.cfg.Leftovers
+	if store == nil || !project.KeepsChanges(a.task) {
+		return
+	}
+	if a.key.N > 1 {
+		store.RemoveLeftovers(a.key.Task)
+	}
+
+	l := &blob.Leftovers{Set: leftover.NewSet(), Project: project.Family(a.task), Job: at.Run, Task: a.key.Task}
+	at.Leave = func(path, name string) (tasks.Content, error) {
+		l.Until = time.Now().Add(w.cfg.Retain)
+		return store.Leave(ctx, l, path, name)
+	}
+}
