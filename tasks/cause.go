@@ -18,6 +18,7 @@ const (
 	CauseLeftProcesses CauseCode = "left_processes" // the program succeeded, but left processes behind, which were killed
 	CauseDiskFull      CauseCode = "disk_full"      // the worker's disk was full
 	CauseNoSpace       CauseCode = "no_space"       // the worker has handed the task back, because its files don't fit while other tasks run
+	CauseOvertaken     CauseCode = "overtaken"      // like CauseNoSpace, and the space is taken by tasks that started after its submission
 	CauseRoomMade      CauseCode = "room_made"      // the worker's disk was full, but it has since emptied its caches
 	CauseOverlay       CauseCode = "overlay"        // the failure seems to be due to the overlay file system; see Setup.Copy
 	CauseResultsLost   CauseCode = "results_lost"   // the program succeeded, but its checkpoint lost files of earlier attempts

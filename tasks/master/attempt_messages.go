@@ -221,8 +221,8 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 		return
 	}
 
-	if o.Cause.Is(tasks.CauseNoSpace) && t.Stop == 0 {
-		a.handleNoSpace()
+	if isOvertaken := o.Cause.Is(tasks.CauseOvertaken); t.Stop == 0 && (isOvertaken || o.Cause.Is(tasks.CauseNoSpace)) {
+		a.handleNoSpace(isOvertaken)
 		t.run.attempts.ack(t, l, a.key(), weigh(o))
 		return
 	}

@@ -14,9 +14,9 @@ var spacePauses = backoff.Pauses{First: 250 * time.Millisecond, Max: 10 * time.S
 
 // handleNoSpace requeues the task of a, whose files don't fit on its worker at the moment. This
 // counts as neither an attempt nor a move.
-func (a *attempt) handleNoSpace() {
+func (a *attempt) handleNoSpace(isOvertaken bool) {
 	w := a.worker()
-	w.m.sched.HandedBack(&a.t.Task, a.seat)
+	w.m.sched.HandedBack(&a.t.Task, a.seat, isOvertaken)
 	a.finish(life.Verdict{Reason: life.NoSpace, Uncounted: true})
 
 	if !w.offersSpace {

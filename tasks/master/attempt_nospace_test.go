@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -111,5 +112,39 @@ func TestLongListDoesNotKeepOthersFromTheDisk(t *testing.T) {
 		if at := slices.Index(disk.started, single.id); len(disk.started) != 11 || at > 6 {
 			t.Errorf("%d tasks have started, and the single one as number %d", len(disk.started), at+1)
 		}
+	})
+}
+
+func TestOvertakenTaskStopsLaterTasksWithInputs(t *testing.T) {
+	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+		var running atomic.Int64
+		b.addWithSetups("w1", func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			if a.Task.Argv[0] == "large" && running.Load() > 0 {
+				return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Cause: &tasks.Cause{Code: tasks.CauseOvertaken}}
+			}
+
+			running.Add(1)
+			defer running.Add(-1)
+			time.Sleep(90 * time.Second)
+			return succeeded()
+		})
+
+		medium := cmd("medium", tasks.Any())
+		medium.Task.Inputs = []tasks.Input{{Name: "data", Content: tasks.Content{Blob: hash('1'), Size: 10 << 20}}}
+
+		// Each task overlaps the next, so the worker would never be idle.
+		var large *Run
+		for i := range 10 {
+			b.submit(medium)
+			time.Sleep(time.Minute)
+			if i == 0 {
+				large = b.submit(cmd("large", tasks.Any()))
+			}
+		}
+
+		if got := large.Tasks()[0]; got.State != tasks.StateDone {
+			t.Errorf("after ten later tasks, the large one is %s", got.State)
+		}
+		time.Sleep(time.Hour)
 	})
 }

@@ -10,6 +10,9 @@ import (
 // and the task goes to another worker or waits in its queue. When space may have been freed, the
 // worker is offered the tasks that it has handed back: one at a time, in the order in which they
 // began to wait, and ahead of other tasks.
+//
+// A task that doesn't fit holds nobody back, unless the worker reports that only later tasks are in its
+// way. The worker then gets no other tasks with inputs until enough of them have ended.
 
 // maxHandedBack is how many tasks of a run may wait for a worker's disk before the worker gets no
 // more of them. It is above 1 so that one oversized input doesn't hold up the rest of its list.
@@ -20,12 +23,16 @@ type spaceWaits struct {
 	tasks   []*Task // the longest wait first; those that have left their queue are dropped at their turn
 	due     int     // how many at the end of tasks are still to be offered in this round
 	offered *Task   // the task of this round whose answer is awaited, or nil
+	saver   *Task   // the overtaken task for which freed space is being saved, or nil
 }
 
 // HandedBack records that the worker of a seat has no disk space for the task t, which is the seat
 // itself unless that is a copy made by Detach. Call it before Release.
-func (s *Scheduler) HandedBack(t, seat *Task) {
+func (s *Scheduler) HandedBack(t, seat *Task, isOvertaken bool) {
 	waits := &seat.Worker.space
+	if isOvertaken && waits.saver == nil {
+		waits.saver = t
+	}
 	if !slices.Contains(waits.tasks, t) {
 		waits.tasks = slices.Insert(waits.tasks, len(waits.tasks)-waits.due, t)
 	}
@@ -70,9 +77,14 @@ func (s *Scheduler) continueRound(w *Worker) {
 		t := waits.tasks[i]
 		waits.due--
 
+		if t == waits.saver { // its answer says whether to go on saving
+			waits.saver = nil
+		}
+
 		switch {
 		case !t.Queued():
 			waits.tasks = slices.Delete(waits.tasks, i, i+1)
+		case waits.savesFrom(t):
 		case s.mayRunWithSpace(t, w) && w.hasRoom(t.Class):
 			waits.offered = t
 			s.assign(t, w)
@@ -82,6 +94,15 @@ func (s *Scheduler) continueRound(w *Worker) {
 	if len(waits.tasks) == 0 {
 		delete(s.shortOfSpace, w)
 	}
+}
+
+// savesFrom reports whether t must leave the space to the saver. The running tasks may be waiting for
+// a nested call, or for a task without a slot.
+func (waits *spaceWaits) savesFrom(t *Task) bool {
+	if waits.saver == nil || !waits.saver.Queued() {
+		return false
+	}
+	return t.Inputs != 0 && !t.Class.isNested() && t.Class.key.slots != tasks.NoSlot
 }
 
 // mayRunWithSpace reports whether w may run t, which it has handed back, if the disk has space.
@@ -98,7 +119,7 @@ func (w *Worker) awaitsSpace(t *Task) bool {
 	if len(waits.tasks) == 0 {
 		return false
 	}
-	if waits.offered != nil {
+	if waits.offered != nil || waits.savesFrom(t) {
 		return true
 	}
 

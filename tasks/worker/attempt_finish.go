@@ -296,7 +296,7 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	}
 
 	logger := w.cfg.log()
-	isHandedBack := o.Cause.Is(tasks.CauseNoSpace) // this repeats while the task waits
+	isHandedBack := o.Cause.Is(tasks.CauseNoSpace) || o.Cause.Is(tasks.CauseOvertaken) // this repeats while the task waits
 	if isHandedBack || !logger.Enabled(context.Background(), slog.LevelInfo) {
 		return
 	}

@@ -88,7 +88,7 @@ func (h *busyHost) runWith(ctx context.Context, bytes int64, owner string, slots
 		a := &tasks.Attempt{Task: &tasks.Task{}, N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
 		h.mu.Unlock()
 
-		if err := h.attempt(ctx, a, bytes, owner, took); err != ErrNoSpace {
+		if err := h.attempt(ctx, a, bytes, owner, took); !errors.Is(err, ErrNoSpace) {
 			return err
 		}
 
@@ -289,7 +289,7 @@ func TestDownloadsAreClaimedOnce(t *testing.T) {
 			defer use.End()
 
 			a := &tasks.Attempt{Task: &tasks.Task{}, N: uint32(i), Slots: 1}
-			if err := h.cache.Claim(ctx, Need{Attempt: a, Blobs: map[string]int64{c.blob: copyBytes}, CopyBytes: copyBytes}); err != c.want {
+			if err := h.cache.Claim(ctx, Need{Attempt: a, Blobs: map[string]int64{c.blob: copyBytes}, CopyBytes: copyBytes}); !errors.Is(err, c.want) {
 				h.t.Errorf("claim %d, for the blob %s, gives %v, want %v", i, c.blob, err, c.want)
 			}
 		}

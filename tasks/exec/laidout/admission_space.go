@@ -3,6 +3,7 @@ package laidout
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"time"
 
@@ -25,6 +26,10 @@ const (
 // ErrNoSpace says that an attempt's files don't fit beside those of the running attempts.
 var ErrNoSpace = errors.New("the task's files don't fit on the disk while other tasks run")
 
+// ErrOvertaken is an ErrNoSpace for an attempt that would fit without the tasks that have started since
+// its own was submitted. Its master must stop sending such tasks, or it could wait for ever.
+var ErrOvertaken = fmt.Errorf("%w, which started after it was submitted", ErrNoSpace)
+
 // Need is the disk space that an attempt needs before its program can start.
 type Need struct {
 	Blobs     map[string]int64 // sizes by hash, of the inputs that aren't on the disk or could be evicted
@@ -38,9 +43,11 @@ type Need struct {
 
 // claim is the space of a running attempt.
 type claim struct {
-	blobs     map[string]int64
-	copyBytes int64
-	isWritten bool // the disk's free space reflects it
+	blobs      map[string]int64
+	downloaded map[string]int64 // the blobs of its first claim, if it has made a second
+	copyBytes  int64
+	since      time.Time
+	isWritten  bool // the disk's free space reflects it
 }
 
 // Claim sets space aside for an attempt until the attempt of ctx ends, or returns ErrNoSpace. A second
@@ -50,9 +57,9 @@ func (c *Cache) Claim(ctx context.Context, n Need) error {
 		return nil
 	}
 
-	for hasWaited := false; !c.gate.tryClaim(ctx, n); hasWaited = true {
-		if !n.MustStay {
-			return ErrNoSpace
+	for hasWaited := false; ; hasWaited = true {
+		if err := c.gate.tryClaim(ctx, n); err == nil || !n.MustStay {
+			return err
 		}
 		if report := n.Attempt.Waiting; report != nil && !hasWaited {
 			report(waitsForSpace)
@@ -65,32 +72,69 @@ func (c *Cache) Claim(ctx context.Context, n Need) error {
 			return context.Cause(ctx)
 		}
 	}
-	return nil
 }
 
-func (g *gate) tryClaim(ctx context.Context, n Need) bool {
+func (g *gate) tryClaim(ctx context.Context, n Need) error {
 	id := idOf(n.Attempt)
-	wanted := &claim{blobs: n.Blobs, copyBytes: n.CopyBytes}
+	wanted := &claim{blobs: n.Blobs, copyBytes: n.CopyBytes, since: time.Now()}
 
 	g.mu.Lock()
 	earlier := g.claims[id]
 	if earlier != nil && !earlier.isWritten && n.CopyBytes <= earlier.copyBytes {
 		g.mu.Unlock()
-		return true
+		return nil
 	}
 
-	// The running tasks may be waiting for an attempt without a slot, or for a nested call.
-	mustTry := n.Attempt.Slots == 0 || n.Attempt.Task.Depth > 0 || !g.hasOthersLocked(id)
-	fits := mustTry || g.measureLocked(id).fits(g.newBytesLocked(id, wanted))
-	if fits {
+	err := g.checkLocked(n.Attempt, wanted)
+	if earlier != nil {
+		wanted.downloaded = earlier.blobs
+	}
+	if err == nil {
 		g.claims[id] = wanted
 	}
 	g.mu.Unlock()
 
-	if fits && earlier == nil {
+	if err == nil && earlier == nil {
 		g.dropClaimAtEnd(ctx, id)
 	}
-	return fits
+	return err
+}
+
+// checkLocked returns an error if an attempt can't have a claim now.
+func (g *gate) checkLocked(a *tasks.Attempt, wanted *claim) error {
+	// The running tasks may be waiting for an attempt without a slot, or for a nested call.
+	id := idOf(a)
+	if a.Slots == 0 || a.Task.Depth > 0 || !g.hasOthersLocked(id) {
+		return nil
+	}
+
+	room, bytes := g.measureLocked(id), g.newBytesLocked(id, wanted)
+	if room.fits(bytes) {
+		return nil
+	}
+
+	blobs := map[string]int64{}
+	hasOlder := false
+	for other, c := range g.claims {
+		if c.since.Before(a.ID.Time()) {
+			hasOlder = true
+		} else if other != id {
+			room.free += c.copyBytes
+			maps.Copy(blobs, c.blobs)
+			maps.Copy(blobs, c.downloaded)
+		}
+	}
+	for _, size := range blobs {
+		room.free += size
+	}
+	if !hasOlder { // an idle worker tries without the reserve
+		room.reserve = 0
+	}
+
+	if room.fits(bytes) {
+		return ErrOvertaken
+	}
+	return ErrNoSpace
 }
 
 func (g *gate) dropClaimAtEnd(ctx context.Context, id attemptID) {
@@ -146,7 +190,7 @@ func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
 
 	g := p.gate
 	g.mu.Lock()
-	g.claims[idOf(a)] = &claim{copyBytes: p.bytes, isWritten: true}
+	g.claims[idOf(a)] = &claim{copyBytes: p.bytes, since: time.Now(), isWritten: true}
 	g.mu.Unlock()
 
 	g.dropClaimAtEnd(ctx, idOf(a))

@@ -67,7 +67,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 
 	out := runClaimed(ctx, cfg, a, do)
 	if cfg.isCrowdedOut(a, &out) {
-		return handedBack()
+		return handedBack(laidout.ErrNoSpace)
 	}
 	return out
 }
@@ -225,7 +225,7 @@ func (r *stdinStream) broken() error {
 // processes or memory, the outcome is Busy, so that it can try again later too.
 func unready(ctx context.Context, err error) tasks.Outcome {
 	if errors.Is(err, laidout.ErrNoSpace) {
-		return handedBack()
+		return handedBack(err)
 	}
 
 	out := process.Failure(ctx, err)

@@ -1,6 +1,8 @@
 package workdir
 
 import (
+	"errors"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 )
@@ -46,8 +48,13 @@ func inputBytes(t *tasks.Task) (bytes int64) {
 }
 
 // handedBack is the outcome of an attempt whose files don't fit beside those of the running attempts.
-func handedBack() tasks.Outcome {
-	return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: laidout.ErrNoSpace.Error(), Cause: &tasks.Cause{Code: tasks.CauseNoSpace}}
+// why is laidout.ErrNoSpace or wraps it.
+func handedBack(why error) tasks.Outcome {
+	cause := &tasks.Cause{Code: tasks.CauseNoSpace}
+	if errors.Is(why, laidout.ErrOvertaken) {
+		cause.Code = tasks.CauseOvertaken
+	}
+	return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: why.Error(), Cause: cause}
 }
 
 // isCrowdedOut reports whether an attempt has filled the disk before its program started, and may
