@@ -185,6 +185,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Keep = a.contents.Keep
 	cfg.KeepTemp = a.contents.KeepTemp
 	cfg.Leftovers = a.contents.Blobs
+	cfg.ProtectLeftovers = cmp.Or(a.cfg.Retain, defaultRetain)
 	cfg.GatherTemp = a.contents.GatherTemp
 	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Relate = a.contents.Blobs.Relate

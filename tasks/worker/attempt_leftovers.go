@@ -30,7 +30,7 @@ func (w *Worker) prepareLeftovers(ctx context.Context, a *attempt, at *tasks.Att
 
 	l := &blob.Leftovers{Set: leftover.NewSet(), Project: project.Family(a.task), Job: at.Run, Task: a.key.Task}
 	at.Leave = func(path, name string) (tasks.Content, error) {
-		l.Until = time.Now().Add(w.cfg.Retain)
+		l.Until = time.Now().Add(w.cfg.ProtectLeftovers)
 		return store.Leave(ctx, l, path, name)
 	}
 }

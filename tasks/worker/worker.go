@@ -162,6 +162,8 @@ type Config struct {
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)
 	// Leftovers keeps the changes of failed tasks. If it is nil, only what the master stores is kept.
 	Leftovers LeftoverStore
+	// ProtectLeftovers is how long such changes are evicted last, unless they are fetched.
+	ProtectLeftovers time.Duration
 	// GatherTemp fetches many small temporary inputs in bulk, so that Open finds them in the cache.
 	// It may be nil.
 	GatherTemp func(ctx context.Context, master string, files []tasks.Content)

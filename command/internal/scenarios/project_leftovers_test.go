@@ -76,6 +76,10 @@ func TestFetchNamesTheChangesThatAreGone(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.run(1, "submit -on n2 -project edit %s fail", training)
 		p.run(0, "cache -clear -on n2")
+		p.run(0, "fetch -always -out-dir first last") // only now may the worker delete them
+		time.Sleep(time.Second)
+		p.run(0, "cache -clear -on n2")
+		p.must(os.RemoveAll("first"))
 
 		p.says(1, "fetch -always last", `n2 no longer has "model"`)
 		p.wantFiles("")

@@ -25,6 +25,10 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 			return process.Failure(ctx, err)
 		}
 
+		if cfg.Projects != nil && project.KeepsChanges(a.Task) {
+			cfg.Projects.ballast.fill(cfg.Root)
+		}
+
 		release, err := cfg.holdProject(ctx, a, isShown)
 		if err != nil {
 			return unready(ctx, err)

@@ -73,7 +73,10 @@ func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code
 	}()
 
 	got, err := d.Collect(ctx, afterFailure(a, true))
-	if err != nil && ctx.Err() == nil { // for example, another task has filled the disk
+	if err != nil && ctx.Err() == nil { // the disk is probably full
+		if d.cfg.Projects != nil {
+			d.cfg.Projects.ballast.drop()
+		}
 		d.keeping.packedBytes = 0
 		got, err = d.Collect(ctx, afterFailure(a, true))
 	}

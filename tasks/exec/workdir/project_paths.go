@@ -34,6 +34,8 @@ type Projects struct {
 	timesShowWrites func() bool
 	canProtect      func() bool
 
+	ballast ballast // has its own mutex
+
 	mu     sync.Mutex
 	probes map[[2]string]pathProbe // by Path and Alias
 	used   map[string]projectUse   // by Config.keyOfCaches

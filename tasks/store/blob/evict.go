@@ -49,7 +49,7 @@ func (e *entry) describeLocked(hash string) budget.Entry {
 		Bytes:   e.diskBytes(),
 		LastUse: e.lastUse,
 		InUse:   e.holds > 0,
-		Brief:   e.holds > 0 && e.holds == e.freshHolds || e.leftovers != nil && e.leftovers.endProtect != nil,
+		Brief:   e.holds > 0 && e.holds == e.freshHolds,
 	}
 }
 

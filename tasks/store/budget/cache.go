@@ -28,7 +28,7 @@ type Entry struct {
 	Bytes   int64
 	LastUse time.Time
 	InUse   bool
-	Brief   bool // it is in use only because of ReleaseAfter or Protect
+	Brief   bool // it is in use only because of ReleaseAfter
 
 	// StaysUntil protects the entry from the size limit until the given time. A full disk or Clear
 	// can still remove it.

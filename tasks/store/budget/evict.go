@@ -101,7 +101,6 @@ func (b *Budget) Clear() (removed []Entry) {
 
 	b.endIdleProcesses()
 	b.brief.releaseAll()
-	b.protected.endAll()
 	for _, r := range b.allSurpluses() {
 		removed = append(removed, r.Clear()...)
 	}

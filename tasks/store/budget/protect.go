@@ -19,8 +19,7 @@ type protection struct {
 }
 
 // Protect takes over a hold on entries of the given size that exist nowhere else. They don't count
-// towards the limit, and a full disk removes them last. It calls release after d, when end or Clear
-// is called, or when nothing else can free the space that is needed. The caller must not hold its
+// towards the limit, and a full disk removes them last. It calls release after d, when end is called, or when nothing else can free the space that is needed. The caller must not hold its
 // cache's lock when it calls end.
 func (b *Budget) Protect(d time.Duration, bytes int64, release func()) (end func()) {
 	if b == nil {
@@ -86,11 +85,6 @@ func (all *protections) endOldest() bool {
 
 	oldest.end()
 	return true
-}
-
-func (all *protections) endAll() {
-	for all.endOldest() {
-	}
 }
 
 func (all *protections) stopTimers() {
