@@ -99,7 +99,12 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	}
 
 	a.begin()
-	m.sched.SetAside(a.seat, report.Step != "" && report.Phase == tasks.PhasePath)
+	awaitsPath := report.Step != "" && report.Phase == tasks.PhasePath
+	m.sched.SetAside(a.seat, awaitsPath)
+	if awaitsPath {
+		text := a.worker().Info.Name + " " + report.Step + "; hint: to run both at once, leave that file out with -exclude"
+		a.t.run.noticeLocked("turns "+a.worker().ID, text)
+	}
 
 	p := a.preparation()
 	if p != nil && p.link != l { // the worker sends the output again

@@ -6,7 +6,7 @@ import (
 )
 
 // findings are the notes that depend on a project's files.
-var findings = []taskmeta.Key{taskmeta.PathStoredIn, taskmeta.OutsideDependencies}
+var findings = []taskmeta.Key{taskmeta.PathStoredIn, taskmeta.BuiltOnWorker, taskmeta.OutsideDependencies}
 
 // FindingsOf returns the notes of t that depend on its project's files. A retry that brings newer
 // files passes them to SetFindings.

@@ -21,7 +21,19 @@ func PathStoredIn(t *tasks.Task) string { return t.Notes[taskmeta.PathStoredIn] 
 // UsesPath reports whether a task is likely to go wrong if its project is copied to a different
 // path, because its command or one of its files contains the original path. This is weaker than
 // NeedsPath: a worker that can't mount the project at that path may still run the task.
-func UsesPath(t *tasks.Task) bool { return PathStoredIn(t) != "" || NeedsPath(t) }
+func UsesPath(t *tasks.Task) bool {
+	return PathStoredIn(t) != "" && t.Notes[taskmeta.BuiltOnWorker] == "" || NeedsPath(t)
+}
+
+// SetBuiltOnWorker records whether the project's build directory works only on a worker that cannot
+// mount. That outweighs the submitter's path in another file, such as an editor's settings.
+func SetBuiltOnWorker(t *tasks.Task, is bool) {
+	if is {
+		t.Notes = t.Notes.With(taskmeta.BuiltOnWorker, "1")
+	} else {
+		t.Notes = t.Notes.Without(taskmeta.BuiltOnWorker)
+	}
+}
 
 // AdviceOnStoredPath says how to run a task without the project's path, which is in use in file.
 func AdviceOnStoredPath(file string) string {
@@ -31,6 +43,10 @@ func AdviceOnStoredPath(file string) string {
 			return fmt.Sprintf("add -exclude %s, and create that directory in the same command", tasks.QuoteWord(dir))
 		}
 		return "delete the file, and let the task create it"
+	}
+
+	if top, _, isBelow := strings.Cut(file, "/"); isBelow && strings.HasPrefix(top, ".") { // it belongs to a tool, as .nyc_output does
+		return "add -exclude " + tasks.QuoteWord(top)
 	}
 	return "use a relative path in that file, or add -exclude " + tasks.QuoteWord(file)
 }

@@ -64,7 +64,7 @@ var incidentalNotes = []taskmeta.Key{
 	taskmeta.Sent, taskmeta.GitRefs,
 	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
 	taskmeta.Programs, taskmeta.ReportBuilds, taskmeta.NeedsUnix, taskmeta.BashSyntax,
-	taskmeta.OutsideArguments, taskmeta.OutsideDependencies, taskmeta.Activated,
+	taskmeta.OutsideArguments, taskmeta.OutsideDependencies, taskmeta.Activated, taskmeta.BuiltOnWorker,
 }
 
 // withoutIncidentals returns t without the fields that only affect how it is named, scheduled or

@@ -189,7 +189,7 @@ func (v *delivery) addProblem(name string, err error) {
 	case conflict(decide.OfOtherTask):
 		text = fmt.Sprintf("tasks wrote different contents to %.200q", name)
 	case conflict(decide.SameAddition):
-		text = fmt.Sprintf("tasks appended the same text to %.200q, and it was added only once", name)
+		text = fmt.Sprintf("tasks added the same text at the end of %.200q, and it was added only once", name)
 	}
 	v.problems = append(v.problems, text)
 }

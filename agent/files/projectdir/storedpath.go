@@ -14,12 +14,16 @@ import (
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/project/pathuse"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // FindStoredPath returns the name of an uploaded file or link in which the project's absolute path
 // is in use (see package pathuse), or "" if there is none. It prefers a build file, such as
 // build/CMakeCache.txt, because that tells the user most. It skips files that it can't read.
-func (l *Listing) FindStoredPath() string {
+//
+// isBuiltOnWorker reports that the name isn't a build file's, while some build file contains the path
+// that a worker without mounts has given the project.
+func (l *Listing) FindStoredPath() (name string, isBuiltOnWorker bool) {
 	s := l.newPathSearch()
 	defer s.save()
 
@@ -27,12 +31,15 @@ func (l *Listing) FindStoredPath() string {
 		for i := range l.entries {
 			e := &l.entries[i]
 			if pathuse.IsBuildFile(e.name) == wantsBuildFile && s.usesPath(e) {
-				return e.name
+				return e.name, s.sawWorkerPath && !wantsBuildFile
 			}
 		}
 	}
-	return ""
+	return "", false
 }
+
+// workerPath matches the usual path of a project on a worker that cannot mount (see package workdir).
+var workerPath = text.MustCompile(`/project-[0-9a-f]{12}-[0-9]+/task/`)
 
 // pathSearch is the state of FindStoredPath. So that each version of a file is read only once, it
 // keeps a record of the versions that don't use the path.
@@ -41,6 +48,8 @@ type pathSearch struct {
 	paths   [][]byte
 	caches  pathuse.Caches
 	buffer  []byte // nil until the first file is read
+
+	sawWorkerPath bool // in a build file
 
 	record         string
 	earlier, added []uint64 // see versionOf; earlier is sorted
@@ -85,8 +94,13 @@ func (s *pathSearch) usesPath(e *entry) bool {
 	if s.buffer == nil {
 		s.buffer = make([]byte, pathuse.MaxTextBytes)
 	}
-	if s.isIn(file.UsedText(f, s.buffer)) {
+	used := file.UsedText(f, s.buffer)
+	if s.isIn(used) {
 		return true
+	}
+	if pathuse.IsBuildFile(e.name) && workerPath().Match(used) {
+		s.sawWorkerPath = true
+		return false
 	}
 
 	if !s.listing.mayHideWrite(*e) {
@@ -99,8 +113,8 @@ func (s *pathSearch) fileOf(e *entry) pathuse.File {
 	return pathuse.File{Name: e.name, Mode: e.mode, Size: e.stamp.Size, InCache: s.caches.Contain(e.name)}
 }
 
-func (s *pathSearch) isIn(text []byte) bool {
-	return slices.ContainsFunc(s.paths, func(top []byte) bool { return hasWholePath(text, top) })
+func (s *pathSearch) isIn(contents []byte) bool {
+	return slices.ContainsFunc(s.paths, func(top []byte) bool { return hasWholePath(contents, top) })
 }
 
 func (s *pathSearch) wasSearched(e *entry) bool {

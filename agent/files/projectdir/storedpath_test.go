@@ -40,7 +40,7 @@ func TestFindStoredPath(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := l.FindStoredPath(); (found == c.name) != c.isFound && filepath.Separator == '/' {
+		if found, _ := l.FindStoredPath(); (found == c.name) != c.isFound && filepath.Separator == '/' {
 			t.Errorf("FindStoredPath = %q for %s with %q", found, c.name, c.text)
 		}
 	}
@@ -62,11 +62,34 @@ func TestEditedFileIsSearchedAgain(t *testing.T) {
 		l.Project.SentAt = l.Project.SentAt.Add(time.Hour) // so that the file counts as settled
 
 		want := strings.Contains(text, top)
-		if found := l.FindStoredPath(); (found != "") != want {
+		if found, _ := l.FindStoredPath(); (found != "") != want {
 			t.Errorf("FindStoredPath = %q for %q", found, text)
 		}
 		if isRecorded := l.newPathSearch().wasSearched(&l.entries[0]); isRecorded == want && !l.mayHideWrite(l.entries[0]) {
 			t.Errorf("for %q, the file is recorded as free of the path: %v", text, isRecorded)
+		}
+	}
+}
+
+func TestWorkersBuildOutweighsAStrayFile(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	top := filepath.ToSlash(t.TempDir())
+
+	for name, text := range map[string]string{"settings.json": top, "CMakeCache.txt": "/state/project-0123456789ab-1/task/project"} {
+		if err := os.WriteFile(filepath.Join(top, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for range 2 { // the second search uses the record of the first
+		l, err := Scan(tasks.Project{Path: top}, Options{Filter: &omit.Filter{}, Note: func(string) {}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.Project.SentAt = l.Project.SentAt.Add(time.Hour)
+
+		if name, isBuiltOnWorker := l.FindStoredPath(); name != "settings.json" || !isBuiltOnWorker {
+			t.Errorf("FindStoredPath = %q, %v", name, isBuiltOnWorker)
 		}
 	}
 }

@@ -63,13 +63,20 @@ func (b *Builder) readProject() (err error) {
 		project.KeepChanges(&b.Task)
 	}
 
-	project.SetPathStoredIn(&b.Task, b.Listing.FindStoredPath())
+	b.noteStoredPath()
 	if b.Task.Callee == nil {
 		outside.SetDependencies(&b.Task, dependencies.OfManifests(b.Listing))
 	}
 	b.Task.Project = b.Listing.Project
 	b.parts, err = b.packer.PackProject(b.Listing)
 	return err
+}
+
+// noteStoredPath tells the scheduler and the workers where the project's path is in use.
+func (b *Builder) noteStoredPath() {
+	file, isBuiltOnWorker := b.Listing.FindStoredPath()
+	project.SetPathStoredIn(&b.Task, file)
+	project.SetBuiltOnWorker(&b.Task, isBuiltOnWorker)
 }
 
 func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) {
@@ -116,7 +123,7 @@ func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 
 	b.Listing = listing
 	b.Task.Project = listing.Project
-	project.SetPathStoredIn(&b.Task, listing.FindStoredPath())
+	b.noteStoredPath()
 	b.Task.Inputs = append(others, parts...)
 	return p.Uploaded, nil
 }

@@ -51,7 +51,7 @@ func TestTasksThatAppendTheSameTextConflict(t *testing.T) {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			p.edit("write,log," + sent)
 
-			said := p.says(125, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `tasks appended the same text to "log"`)
+			said := p.says(125, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `tasks added the same text at the end of "log"`)
 			if !strings.Contains(said, "give each task its own file") {
 				t.Errorf("the message lacks the remedy:\n%s", said)
 			}

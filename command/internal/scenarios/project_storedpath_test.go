@@ -91,7 +91,7 @@ func TestTaskWaitsForItsPathAsLongAsNecessary(t *testing.T) {
 		p.detach("sleep,10m")
 		time.Sleep(time.Second)
 
-		p.run(0, "submit -on n2 -project edit checkpath,run.sh")
+		p.says(0, "map -on n2 -project edit ::: checkpath,run.sh", "to run both at once, leave that file out")
 	})
 }
 

@@ -1,11 +1,11 @@
 package outside
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -14,6 +14,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Environment is a virtualenv or conda environment that was activated in the submitter's shell.
@@ -30,6 +32,9 @@ type Environment struct {
 	// HasProject says that the project itself is installed in it, as by pip install -e, so it works
 	// only where the project has its original path.
 	HasProject bool `json:"has_project,omitempty"`
+	// Sources are the other directories that are installed in that way, by absolute path. A worker's
+	// own checkout of one has the same version, but may have other code.
+	Sources map[string]Identity `json:"sources,omitempty"`
 }
 
 // SetEnvironments records the activated environments of t, in their order in PATH.
@@ -70,12 +75,38 @@ func (e *Environment) Describe(p *tasks.Project) (err error) {
 	}
 	e.Packages = packagesIn(e.Dir)
 
-	for _, name := range installed(e.Dir, "*.pth", "*.egg-link", "__editable__*.py") {
-		text, _ := os.ReadFile(filepath.Join(e.Dir, name))
-		isIn := func(top string) bool { return bytes.Contains(text, []byte(top)) }
-		e.HasProject = e.HasProject || slices.ContainsFunc(p.Paths(), isIn)
+	for _, dir := range editableSources(e.Dir) {
+		isInside := func(top string) bool { return filename.WithinOnHost(dir, top) }
+		id, err := Identify(dir)
+
+		switch {
+		case slices.ContainsFunc(p.Paths(), isInside):
+			e.HasProject = true
+		case err == nil && !isInside(e.Dir) && len(e.Sources) < maxFiles:
+			if e.Sources == nil {
+				e.Sources = map[string]Identity{}
+			}
+			e.Sources[dir] = id
+		}
 	}
 	return nil
+}
+
+// sourcePath matches an absolute path on a line of a .pth file, or as a value in the mapping of
+// setuptools' finder.
+var sourcePath = text.MustCompile(`(?m)^(/.*?)\r?$|': '(/[^']*)'`)
+
+// editableSources returns the paths from which an environment imports code that isn't in it.
+func editableSources(dir string) (paths []string) {
+	for _, name := range installed(dir, "*.pth", "*.egg-link", "__editable__*.py") {
+		contents, _ := os.ReadFile(filepath.Join(dir, name))
+		for _, match := range sourcePath.FindAllStringSubmatch(string(contents), -1) {
+			if source := match[1] + match[2]; !strings.Contains(source, "-packages") { // another installation's packages are no checkout
+				paths = append(paths, source)
+			}
+		}
+	}
+	return paths
 }
 
 // Check returns an error unless this host has e at the same path, with the same packages and
@@ -86,6 +117,12 @@ func (e Environment) Check() error {
 	}
 	if !e.Identity.IsAt(e.Dir) && packagesIn(e.Dir) != e.Packages {
 		return fmt.Errorf("your %s has other packages or versions", e.Title())
+	}
+
+	for _, dir := range slices.Sorted(maps.Keys(e.Sources)) {
+		if !e.Sources[dir].IsAt(dir) {
+			return fmt.Errorf("your %s imports your own copy of %s", e.Title(), dir)
+		}
 	}
 	return nil
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
-const environmentRemedies = "create it on the workers, send your own programs with -image mine, " +
-	"install the packages with -setup, or deactivate it to use the workers' programs"
+const environmentRemedies = "create it there, use -image mine or -setup, or deactivate it"
 
 type activatedKey struct{}
 
@@ -40,7 +39,7 @@ func (c *Config) checkOutside(ctx context.Context, t *tasks.Task, isShown bool) 
 			if err == nil {
 				usable = append(usable, e)
 			} else if e.IsRequired {
-				return unsuited(tasks.CauseNoEnvironment, fmt.Errorf("%w; hint: %s", err, environmentRemedies))
+				return unsuited(tasks.CauseNoEnvironment, err)
 			}
 		}
 		return nil
@@ -82,10 +81,10 @@ func unseenFileError(p *tasks.Project, f outside.File) error {
 
 func checkEnvironment(e outside.Environment, isShown bool) error {
 	if err := e.Check(); err != nil {
-		return err
+		return fmt.Errorf("%w; hint: %s", err, environmentRemedies)
 	}
 	if e.HasProject && !isShown {
-		return fmt.Errorf("your %s refers to the project's absolute path, which can't be mounted", e.Title())
+		return fmt.Errorf("your %s refers to the project's absolute path, which can't be mounted; hint: use -setup", e.Title())
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 package workdir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -86,5 +87,24 @@ func TestWorkerUsesOnlyAnEqualEnvironment(t *testing.T) {
 		if isUsed != c.isUsed || (err != nil) != (c.isRequired && !c.isUsed) {
 			t.Errorf("%+v: the check gives %v, and the variables are %q", c, err, spec.Env)
 		}
+	}
+}
+
+func TestWorkersCheckoutDoesNotReplaceAnEditablePackage(t *testing.T) {
+	const site = "lib/python3.12/site-packages/"
+
+	env, library := outside.Environment{Dir: t.TempDir()}, filepath.Join(t.TempDir(), "lib")
+	makeDirs(t, env.Dir, "bin", site)
+	makeDirs(t, library, ".")
+	if err := os.WriteFile(filepath.Join(env.Dir, site, "lib.pth"), []byte(library+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(env.Describe(&tasks.Project{Path: "/no/project"}), env.Check()); err != nil {
+		t.Fatal(err)
+	}
+
+	env.Sources[library] = outside.Identity{Host: "another host"}
+	if err := env.Check(); err == nil {
+		t.Error("the environment passes with another checkout of the library")
 	}
 }

@@ -28,10 +28,11 @@ const (
 
 // These belong to package project.
 const (
-	RequiresPath Key = "scagent-project-path"
-	PathStoredIn Key = "scagent-project-path-in"
-	MaxBytes     Key = "scagent-project-max"
-	KeepsChanges Key = "scagent-keep-changes"
+	RequiresPath  Key = "scagent-project-path"
+	PathStoredIn  Key = "scagent-project-path-in"
+	BuiltOnWorker Key = "scagent-project-built-on-worker"
+	MaxBytes      Key = "scagent-project-max"
+	KeepsChanges  Key = "scagent-keep-changes"
 )
 
 // These belong to package outside. Each is a list in JSON.
