@@ -18,6 +18,8 @@ type version struct {
 	number dotted
 	letter string   // in lower case; empty if there is none
 	builds []dotted // one for each hyphen, so that a date such as 2024-01-05 has two
+
+	read string // the part of the text that these fields represent
 }
 
 // dotted is a number such as 1.2.3: the decimal digits of each component, without leading zeros.
@@ -46,11 +48,13 @@ func parseVersion(s string) (v version, ok bool) {
 
 		number, attached, builds := groups[1], groups[2], groups[3]
 		v.number = parseDotted(number)
+		v.read = number
 		if len(attached) > 1 { // a suffix such as rc1 or a1 is ignored, with everything after it
 			return v, true
 		}
 
 		v.letter = strings.ToLower(attached)
+		v.read += attached + builds
 		for _, build := range strings.Split(builds, "-")[1:] {
 			v.builds = append(v.builds, parseDotted(build))
 		}
@@ -123,6 +127,11 @@ func (e *env) version(n *ast.CallNode) any {
 	if !ok {
 		e.fail(argument, `%s is not a version; hint: write one such as "3.10"`, argument)
 		return &unknown{cause: notVersion, node: argument}
+	}
+
+	// A host may report any text, but a literal must mean what it says.
+	if _, isLiteral := argument.(*ast.StringNode); isLiteral && strings.ContainsAny(strings.Replace(spelling, v.read, "", 1), "0123456789") {
+		return e.fail(argument, `version() would compare only %q of %s; hint: write just that, or compare the text with ==`, v.read, argument)
 	}
 	return v
 }
