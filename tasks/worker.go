@@ -9,6 +9,8 @@ type Worker struct {
 	Boot string // identifies one start of the node
 	Name string // for display; not always unique
 
+	Addresses []string // its IP addresses, for Target.Except
+
 	Roles     []string
 	Slots     int
 	Busy      int // slots in use, as last announced by gossip

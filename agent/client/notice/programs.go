@@ -109,7 +109,7 @@ func (r *reading) hasImage() bool {
 // skippedProgram returns a program that was missing on the worker but exists on this host, if the
 // task continued without it. Otherwise it returns "".
 func (r *reading) skippedProgram() string {
-	if r.cause.MissingProgram != "" {
+	if r.cause.MissingProgram != "" && r.cause.Code != tasks.CauseNoProgram {
 		return r.cause.MissingProgram
 	}
 

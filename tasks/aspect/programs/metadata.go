@@ -55,3 +55,10 @@ func ToIdentify(t *tasks.Task) []string {
 	}
 	return nil
 }
+
+// MarkUnsentInput records that the submitter may have standard input which t doesn't get. Reading
+// it then fails, instead of giving an empty input. It does not change other copies of t.
+func MarkUnsentInput(t *tasks.Task) { t.Notes = t.Notes.With(taskmeta.UnsentStdin, "1") }
+
+// HasUnsentInput reports whether MarkUnsentInput was called.
+func HasUnsentInput(t *tasks.Task) bool { return t.Notes[taskmeta.UnsentStdin] != "" }

@@ -49,7 +49,7 @@ type boxedError struct {
 func (p *proc) startBoxed(ctx context.Context) error {
 	// In an image, pass a file on stdin through a pipe. Otherwise the program could reopen the
 	// host's file through /proc/self/fd, even for writing.
-	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil {
+	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil && file.Name() != os.DevNull {
 		piped := *p.s
 		piped.Stdin = struct{ io.Reader }{file}
 		p.s = &piped

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -201,7 +202,7 @@ func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what s
 }
 
 // Stdin returns the attempt's standard input: a.Stdin if that is set, and otherwise the content
-// that the task specifies. Without either, it returns nil. The caller must close the result if it
+// that the task specifies. Without either, it returns nil, or an unreadable file if the submitter has input that it didn't send. The caller must close the result if it
 // is an io.Closer. An error is a *process.Error, or the cause of ctx if that has ended.
 func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
 	c := a.Task.Stdin
@@ -209,6 +210,13 @@ func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
 		c = &tasks.Content{Blob: a.Task.StdinStream, Size: tasks.StreamSize}
 	}
 
+	if a.Stdin == nil && c == nil && programs.HasUnsentInput(a.Task) {
+		unreadable, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // as nohup does
+		if err != nil {
+			return nil, internal("standard input", err)
+		}
+		return unreadable, nil
+	}
 	if a.Stdin != nil || c == nil {
 		return a.Stdin, nil
 	}

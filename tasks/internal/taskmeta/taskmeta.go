@@ -15,6 +15,7 @@ const (
 	ShellValues    Key = "scagent-shell-values"     // the byte ranges of the quoted values in Task.Shell, such as "5-10 14-20"
 	Sent           Key = "scagent-sent"             // when and where the inputs were read, as a tasks.Sent in JSON
 	GitRefs        Key = "scagent-git-refs"         // a digest of the refs in the task's repository
+	UnsentStdin    Key = "scagent-unsent-stdin"     // see programs.MarkUnsentInput
 	SingleUseStdin Key = "scagent-single-use-stdin" // no other task has the same standard input, so it isn't cached
 )
 

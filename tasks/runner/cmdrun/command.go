@@ -2,6 +2,7 @@ package cmdrun
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
@@ -47,8 +48,7 @@ func (r *Runner) runInShell(ctx context.Context, a *tasks.Attempt, do func(*work
 }
 
 // checkAndRun runs a task whose submitter has asked about its programs. It checks that the worker
-// has them, and reports their builds. If one is missing and the master allows it, the attempt is
-// declined instead.
+// has them, and reports their builds. If one is missing and the master allows it, the attempt is declined. Otherwise it fails if the shell tries to run that program.
 func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	var missing string
 	var files []programFile
@@ -61,9 +61,17 @@ func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcom
 		}
 		files = host.hostFiles()
 
+		if lacked == "" || a.Task.Shell == "" {
+			return run(ctx, s)
+		}
+
+		var wasReported atomic.Bool
+		s.Stdout, s.Stderr = watchNotFound(lacked, s.Stdout, s.Stderr, &wasReported)
 		out := run(ctx, s)
-		if lacked != "" && a.Task.Shell != "" { // check again, because the shell command may have installed it
-			missing = host.firstMissing()
+
+		missing = host.firstMissing() // check again, because the shell command may have installed it
+		if missing == lacked && wasReported.Load() {
+			failForMissing(&out, missing)
 		}
 		return out
 	})

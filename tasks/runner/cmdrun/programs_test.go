@@ -100,3 +100,32 @@ func TestProgramIsHashedAgainOnlyWhenItsFileChanges(t *testing.T) {
 		t.Errorf("after a change, the builds are still %q", got)
 	}
 }
+
+func TestProgramThatTheShellDidNotFindFailsTheTask(t *testing.T) {
+	for line, want := range map[string]tasks.Code{
+		"absent-tool | cat":                       tasks.NotFound,
+		"absent-tool 2>&1 | cat; true":            tasks.NotFound,
+		"absent-tool || true":                     tasks.OK,
+		"false && absent-tool; true":              tasks.OK,
+		"if absent-tool; then echo with; fi":      tasks.OK,
+		"echo my-absent-tool: not found; exit 0;": tasks.OK,
+	} {
+		task := tasks.Task{Shell: line}
+		programs.Expect(&task, []string{"absent-tool"})
+
+		if out := newFixture(t, workdir.Config{}, task).run(t.Context()); out.Code != want || want == tasks.NotFound && out.Exit != 127 {
+			t.Errorf("%s ends with %v and status %d, want %v", line, out.Code, out.Exit, want)
+		}
+	}
+}
+
+func TestUnsentInputCannotBeRead(t *testing.T) {
+	for line, want := range map[string]tasks.Code{"cat": tasks.Exit, "echo": tasks.OK} {
+		task := tasks.Task{Shell: line}
+		programs.MarkUnsentInput(&task)
+
+		if out := newFixture(t, workdir.Config{}, task).run(t.Context()); out.Code != want {
+			t.Errorf("%s ends with %v, want %v", line, out.Code, want)
+		}
+	}
+}
