@@ -159,6 +159,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 		Images:       m.Document.Images,
 		NoImages:     m.Document.NoImages,
 		OnlyImages:   m.Document.OnlyImages,
+		Addresses:    m.IPAddresses(),
 		Release:      int(m.Document.Release),
 		TooOld:       checkRelease(m) != nil,
 		Roles:        words[string](m.Roles),

@@ -136,3 +136,13 @@ func compareMembers(a, b *Member) int {
 func (m *Member) HasEnded() bool {
 	return m.Status == Left || m.Status == Failed && m.Traits.Has(Transient) && m.Slots == 0
 }
+
+// IPAddresses returns the addresses of m's endpoints as text, without their ports.
+func (m *Member) IPAddresses() (list []string) {
+	for _, at := range append([]netip.AddrPort{m.AddrPort}, m.Endpoints...) {
+		if text := at.Addr().WithZone("").String(); at.IsValid() && !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}

@@ -149,5 +149,8 @@ func (t Target) OneWorker() (Target, error) {
 		Prefer:  t.Prefer,
 		Except:  t.Except,
 		Trusted: t.Trusted,
+
+		SecretsToAnyHost: t.SecretsToAnyHost,
+		Named:            t.GivenNames(),
 	}, nil
 }

@@ -1,6 +1,8 @@
 package tasks
 
 import (
+	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -44,11 +46,35 @@ func NameMatches(pattern, name string) bool {
 	return false
 }
 
-// NameExcludes reports whether a name or pattern in Target.Except excludes a worker. Unlike NameMatches, it also accepts
-// the first label of the worker's name, so db1 excludes db1.example.com.
-func NameExcludes(pattern, name string) bool {
-	label, _, hasDomain := strings.Cut(name, ".")
-	return NameMatches(pattern, name) || hasDomain && NameMatches(pattern, label)
+// NameExcludes reports whether a name or pattern in Target.Except excludes a worker with this name and
+// these IP addresses. Unlike NameMatches, it errs on the side of a match. It ignores case, a user@ and
+// a :port, and accepts the first label of the name, so db1 excludes db1.example.com.
+func NameExcludes(pattern, name string, addresses ...string) bool {
+	if NameMatches(pattern, name) {
+		return true
+	}
+
+	pattern = hostIn(strings.ToLower(pattern))
+	name = strings.ToLower(name)
+	label, _, _ := strings.Cut(name, ".")
+
+	matches := func(text string) bool { return NameMatches(pattern, text) }
+	return matches(name) || matches(label) || slices.ContainsFunc(addresses, matches)
+}
+
+// hostIn returns the host of a text such as user@host:port. An IPv6 address gets its usual form.
+func hostIn(text string) string {
+	text = text[strings.LastIndex(text, "@")+1:]
+
+	if withPort, err := netip.ParseAddrPort(text); err == nil {
+		return withPort.Addr().String()
+	}
+	if address, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
+		return address.String()
+	}
+
+	host, _, _ := strings.Cut(text, ":")
+	return host
 }
 
 // isListed reports whether digits is a number in a list such as 1-3,7, with the right zero padding.

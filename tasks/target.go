@@ -15,13 +15,33 @@ type Target struct {
 	N       int      `json:"n,omitempty"`       // how many of the matching workers to use; 0 means all
 	Percent int      `json:"percent,omitempty"` // instead of N, a percentage of the workers that match at the start
 	Prefer  string   `json:"prefer,omitempty"`  // an expression; workers for which it is true or larger are chosen first
-	Except  []string `json:"except,omitempty"`  // leave out these workers, by name, ID or pattern
+	Except  []string `json:"except,omitempty"`  // leave out these workers, by name, ID, address or pattern
 	Force   bool     `json:"force,omitempty"`   // with On, use the workers even if they are set unavailable
 
 	// Trusted leaves out workers that have only a worker token, or a certificate with the same
 	// rights. The master checks the certificate of its connection to the worker. In a pool without
 	// a secret, all workers are trusted.
 	Trusted bool `json:"trusted,omitempty"`
+
+	// SecretsToAnyHost lets a task with SecretEnv run on workers that have only a worker token.
+	// Otherwise it does so only if On has the worker's exact name. This doesn't override Trusted, and
+	// never applies to a project or a snapshot.
+	SecretsToAnyHost bool `json:"secrets_to_any_host,omitempty" codec:",omitempty"`
+
+	// Named is for scagent's own use. If it has rewritten On, as for a retry, Named keeps the names
+	// that the user gave.
+	Named []string `json:"-" codec:",omitempty"`
+}
+
+// WithoutSelection is for scagent's own use. It returns a target for any one of the workers that t
+// doesn't rule out by other means than On and Where.
+func (t Target) WithoutSelection() Target {
+	return Target{Except: t.Except, Force: t.Force, Trusted: t.Trusted, SecretsToAnyHost: t.SecretsToAnyHost, Named: t.GivenNames()}
+}
+
+// GivenNames is for scagent's own use. It returns the entries of On and Named, without duplicates.
+func (t Target) GivenNames() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.On, t.Named))))
 }
 
 // Any returns a Target for any one worker, the first that has a free slot.

@@ -30,7 +30,7 @@ func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err er
 	}
 
 	for _, m := range chosen {
-		excludes := func(name string) bool { return name == m.ID || tasks.NameExcludes(name, m.Name) }
+		excludes := func(name string) bool { return name == m.ID || tasks.NameExcludes(name, m.Name, m.IPAddresses()...) }
 		if !slices.ContainsFunc(to.Except, excludes) {
 			peers = append(peers, PeerOf(m))
 		}

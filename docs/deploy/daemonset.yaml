@@ -8,6 +8,7 @@
 #
 # Tasks run as the agent's user, so they can read its secret and submit tasks with it. To prevent
 # that, put a worker token into the Secret: scagent secret token >secret
+# Jobs with -secret-env then need -trusted=false to run on these pods.
 #
 # The pods need nothing of their nodes, and satisfy the pod security level "restricted". Therefore
 # tasks see neither files, devices nor processes of the node, and cannot become root, not even with

@@ -3,6 +3,10 @@
 #
 #   scagent secret token | kubectl create secret generic scagent-token --from-file=token=/dev/stdin
 #   kubectl create -f job.yaml
+#
+# Jobs with -secret-env stay off workers that have only a token, unless you allow it:
+#
+#   scagent map -trusted=false -secret-env API_KEY ./fetch ::: a b
 apiVersion: batch/v1
 kind: Job
 metadata:

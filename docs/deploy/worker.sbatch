@@ -4,6 +4,10 @@
 #
 #   sbatch --array=1-10 --cpus-per-task=8 --mem=16G --time=4:00:00 worker.sbatch head.example.org ~/token
 #
+# Jobs with -secret-env stay off workers that have only a token, unless you allow it:
+#
+#   scagent map -trusted=false -secret-env API_KEY ./fetch ::: a b
+#
 #SBATCH --job-name=scagent
 #SBATCH --nodes=1
 #SBATCH --ntasks=1

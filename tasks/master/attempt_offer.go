@@ -105,7 +105,7 @@ func keysIn(seats []*schedule.Task) (keys []wire.Key) {
 // journal first, so that the restarted master knows which worker may run it. A rejoinable batch may record a first attempt
 // later (journal_lateattempts.go).
 func (t *task) offer() {
-	if t.distrusts(ownerOf(t.Worker).link) {
+	if t.distrusts(t.Worker, ownerOf(t.Worker).link) {
 		t.leaveUntrusted()
 		return
 	}
@@ -136,7 +136,7 @@ func (t *task) sendOffer() {
 		t.run.m.sched.Advance(&t.Task, schedule.Assigned)
 		return
 	}
-	if t.distrusts(w.link) { // the link was replaced in the meantime
+	if t.distrusts(&w.Worker, w.link) { // the link was replaced in the meantime
 		t.leaveUntrusted()
 		return
 	}
@@ -153,10 +153,6 @@ func (t *task) sendOffer() {
 	if err != nil {
 		t.failUnscheduled(tasks.BadInput, err.Error())
 		return
-	}
-
-	if w.TokenOnly {
-		t.noticeSecrets(spec)
 	}
 
 	t.run.m.sched.Advance(&t.Task, schedule.Offered)

@@ -70,7 +70,7 @@ func (c retarget) OnlyExcludes() bool { return !c.selects() }
 // these are the present workers of the job without the excluded ones.
 func (c retarget) Allowed(s tasks.Submission, present []string) (ids []string, err error) {
 	ro := c.roster
-	s.Target = c.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force, Trusted: s.Target.Trusted})
+	s.Target = c.Apply(s.Target.WithoutSelection())
 	s.Options.Detached = true
 	s.Options.Expect = 0
 	s.Options.ExpectAll = false

@@ -102,7 +102,7 @@ func (w *worker) answerInquiries(states []wire.AttemptState) {
 
 		isSameAgent := q.awaited[w.ID] == w.boot
 		for _, s := range states {
-			if t := w.m.tasks[s.Key.Task]; s.State != wire.Unknown && s.Key.N == 1 && q.reserved[t] && !t.hasEnded() && !t.distrusts(w.link) {
+			if t := w.m.tasks[s.Key.Task]; s.State != wire.Unknown && s.Key.N == 1 && q.reserved[t] && !t.hasEnded() && !t.distrusts(&w.Worker, w.link) {
 				q.adopt(t, w).allocExtra().agentEnded = !isSameAgent
 			} else if s.State != wire.Unknown && (t == nil || t.hasEnded()) { // it was cancelled meanwhile
 				w.link.SendCancel(s.Key, tasks.StopKill)

@@ -69,7 +69,7 @@ func (t *task) attemptAt(l *wire.Link, number uint32) *attempt {
 	}
 
 	a := t.attemptNumbered(number)
-	if a == nil || a.seat.Worker.ID != l.Peer().Node || t.distrusts(l) {
+	if a == nil || a.seat.Worker.ID != l.Peer().Node || t.distrusts(a.seat.Worker, l) {
 		return nil
 	}
 	return a

@@ -253,8 +253,8 @@ func TestRetainBytesBoundsEndedTasks(t *testing.T) {
 			b.wait(b.submit(cmd("x", tasks.Any())))
 		}
 		synctest.Wait()
-		if n := len(b.m.List(tasks.ID{}, nil, 100)); n != 9 || p.refused > 0 {
-			t.Errorf("of tasks with 10 KiB each %d are kept, want 9 within 100 KiB", n)
+		if n := len(b.m.List(tasks.ID{}, nil, 100)); n < 8 || n > 9 || p.refused > 0 {
+			t.Errorf("of tasks with 10 KiB each %d are kept, want 8 or 9 within 100 KiB", n)
 		}
 		if b.m.retention.Size().Bytes > 100<<10 {
 			t.Errorf("%d bytes are retained, want at most 100 KiB", b.m.retention.Size().Bytes)

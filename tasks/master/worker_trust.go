@@ -22,7 +22,9 @@ func hasOnlyToken(l *wire.Link) bool { return l.PeerRights()&wire.Submit == 0 }
 
 // distrusts reports whether t requires a trusted worker, but the peer of l has only a worker token.
 // l may be nil.
-func (t *task) distrusts(l *wire.Link) bool { return t.Class.Trusted() && l != nil && hasOnlyToken(l) }
+func (t *task) distrusts(w *schedule.Worker, l *wire.Link) bool {
+	return t.Class.Trusted() && l != nil && hasOnlyToken(l) && t.Class.NeedsTrustOf(w)
+}
 
 // leaveUntrusted removes the unsent task t from a worker that turned out to be untrusted. t is
 // requeued, or fails if it is bound to that worker.
@@ -40,7 +42,7 @@ func (t *task) leaveUntrusted() {
 // has only a worker token.
 func (w *worker) loseDistrusting() {
 	for a := range w.attempts() {
-		if a.t.distrusts(w.link) && !a.hasRun() {
+		if a.t.distrusts(&w.Worker, w.link) && !a.hasRun() {
 			a.lose(errTokenOnly)
 		}
 	}
@@ -57,27 +59,6 @@ func (t *task) findsNoTrustedWorker() bool {
 
 	overdue := time.Since(t.waitingSince()) > r.Options.WaitWorkers && time.Since(r.m.resumedAt) > r.m.cfg.Grace
 	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
-}
-
-// noticeSecrets warns the followers if secret variables are sent to a worker that has only a worker
-// token. It only checks the run's first task for such a worker. The submitter also checks this, but
-// the worker may have joined later.
-func (t *task) noticeSecrets(spec []byte) {
-	r := t.run
-	if len(r.followers) == 0 {
-		return
-	}
-
-	extra := r.allocExtraLocked()
-	if extra.metTokenHost {
-		return
-	}
-	extra.metTokenHost = true
-
-	sent, err := wire.DecodeTask(spec)
-	if err == nil && len(sent.SecretEnv) > 0 {
-		r.noticeLocked("secrets", fmt.Sprintf("-secret-env was sent to %s, which has only a worker token; hint: add -trusted to prevent this", t.Worker.Info.Name))
-	}
 }
 
 type trustedSenderKey struct{}

@@ -28,7 +28,7 @@ var (
 		Task.Checkpoint.Every Task.Checkpoint.From Task.Checkpoint.Work Task.Grace Task.KeepFailed Task.Need Task.InputText Task.Draft
 		Task.Origin.Values Task.Origin.Names Task.Origin.Seq Task.Origin.Separate Task.Origin.Places Task.Origin.Outputs
 		Task.Origin.OutputsAlways Task.Origin.OutputsTemp Task.Origin.Sent Task.Origin.Project Task.Origin.Always Task.By Task.Owner Task.RunName Task.FileValue Task.Awaited Task.Bound Task.Depth
-		Target.All Target.N Target.Percent Target.Prefer Target.Force Needs Deadline WaitAtMost
+		Target.All Target.N Target.Percent Target.Prefer Target.Force Target.SecretsToAnyHost Target.Named Needs Deadline WaitAtMost
 		Options.Name Options.Command Options.Timeout Options.Attempts Options.Retry Options.RetryWait Options.Priority Options.WaitWorkers
 		Options.Expect Options.GiveUp Options.ExpectAll Options.Detached Options.Ephemeral Options.Durable Options.Unmatched Options.Start
 		Options.Pace Options.Key Options.Grace Options.KeepFailed Options.From Options.ClientHalt Options.Sources Options.Packing Options.Syntax Options.Request Options.Round

@@ -63,9 +63,11 @@ type key struct {
 	function, where, prefer, interpreters string
 	only, except                          string
 	owner                                 string
-	force                                 bool // also accepts unavailable workers
-	trusted                               bool // excludes workers that have only a worker token
-	once                                  bool // at-most-once tasks
+	force                                 bool   // also accepts unavailable workers
+	trusted                               bool   // excludes workers that have only a worker token
+	secrets                               bool   // likewise, except for the workers in named
+	named                                 string // the names in the target, if secrets is set
+	once                                  bool   // at-most-once tasks
 	usesSlot                              bool
 	returnsFiles                          bool // kept apart so that a backlog of files doesn't delay tasks without any
 	slots                                 int  // as in tasks.Options
@@ -109,6 +111,10 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	if isBatch := !group.IsZero() && t.N <= 1; !isBatch { // a second class would change the order of a batch
 		k.returnsFiles = sub.Task.ReturnsFiles()
+	}
+	if len(sub.Task.SecretEnv) > 0 && !t.SecretsToAnyHost {
+		k.secrets = true
+		k.named = strings.Join(t.GivenNames(), "\x00")
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
 	if outside.Restricts(&sub.Task) {
@@ -356,8 +362,15 @@ func (c *Class) SharesProcess() bool {
 	return c.key.kind == tasks.Function && c.key.ship == "" && !c.isNested()
 }
 
-// Trusted reports whether the tasks exclude workers that have only a worker token.
-func (c *Class) Trusted() bool { return c.key.trusted }
+// Trusted reports whether the tasks exclude workers that have only a worker token, unless NeedsTrustOf
+// says otherwise.
+func (c *Class) Trusted() bool { return c.key.trusted || c.key.secrets }
+
+// NeedsTrustOf reports whether the tasks exclude w if it has only a worker token. An ID in the target
+// doesn't release secrets, because the master itself lists the workers of a retry that way.
+func (c *Class) NeedsTrustOf(w *Worker) bool {
+	return c.key.trusted || c.key.secrets && !slices.Contains(strings.Split(c.key.named, "\x00"), w.Info.Name)
+}
 
 // Matches reports whether w matches c now, or would if it was a member of the pool.
 func (c *Class) Matches(w *Worker) bool {

@@ -27,7 +27,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 		return tasks.Mismatch{Code: tasks.MismatchUnavailable}
 	case w.Draining && !w.hasCallerOf(c):
 		return tasks.Mismatch{Code: tasks.MismatchDraining}
-	case k.trusted && w.isUntrusted():
+	case w.isUntrusted() && c.NeedsTrustOf(w):
 		return tasks.Mismatch{Code: tasks.MismatchUntrusted}
 	case !w.Info.Known:
 		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment() && !k.prefersMounts

@@ -182,7 +182,7 @@ func (w *Worker) Named(list []string) bool {
 // Excluded reports whether a list in Target.Except excludes w.
 func (w *Worker) Excluded(except []string) bool {
 	return slices.ContainsFunc(except, func(name string) bool {
-		return name == w.Info.ID || tasks.NameExcludes(name, w.Info.Name)
+		return name == w.Info.ID || tasks.NameExcludes(name, w.Info.Name, w.Info.Addresses...)
 	})
 }
 

@@ -38,9 +38,10 @@ type Set struct {
 	// Double-dash options after that flag may be meant for the script (see scriptOptions).
 	ScriptFlag string
 
-	script   scriptOptions       // from the last Scan
-	choosing []string            // the flags passed to WarnIfRepeated
-	typed    map[string][]string // their distinct values, in order, for RepeatWarnings
+	script     scriptOptions       // from the last Scan
+	choosing   []string            // the flags passed to WarnIfRepeated
+	conditions []string            // the values of -where on the command line
+	typed      map[string][]string // their distinct values, in order, for RepeatWarnings
 }
 
 // Group is the flags that the help lists under one title.
@@ -143,6 +144,9 @@ func (f *Set) Parse(args []string) (operands []string, err error) {
 	operands, err = f.Scan(args, func(fl *flag.Flag, value string) error {
 		if fl == nil {
 			return f.unknown(value)
+		}
+		if fl.Name == "where" {
+			value = f.addCondition(value)
 		}
 		f.noteValue(fl.Name, value)
 		return f.SetValue("-"+fl.Name, fl.Name, value)

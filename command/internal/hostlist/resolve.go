@@ -111,7 +111,7 @@ func (u Use) checkExcept(names []string, members []api.Member) {
 func (u Use) warnOfExcept(names []string, members []api.Member) {
 	var unmatched []string
 	for _, name := range names {
-		isExcluded := func(m api.Member) bool { return m.ID == name || tasks.NameExcludes(name, m.Name) }
+		isExcluded := func(m api.Member) bool { return m.ID == name || tasks.NameExcludes(name, m.Name, m.Addr) }
 		if !slices.ContainsFunc(members, isExcluded) {
 			unmatched = append(unmatched, name)
 		}

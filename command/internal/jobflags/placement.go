@@ -2,6 +2,8 @@ package jobflags
 
 import (
 	"context"
+	"errors"
+	"strconv"
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/agentcmd"
@@ -22,10 +24,25 @@ type Placement struct {
 // ChooseFlags defines the flags of submit and map that choose among the workers.
 func (o *Job) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true or has a larger value")
-	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers; db1 also excludes db1.example.com (repeatable)")
-	f.Bool(&o.Target.Trusted, "trusted", "do not run on hosts that have only a worker token")
+	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers; an IP address works too, and db1 also excludes db1.example.com (repeatable)")
+	f.Add(trustValue{&o.Target}, "trusted", "do not run on hosts that have only a worker token; -trusted=false lets them get -secret-env values")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that are marked unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "if no worker matches a new task, wait up to `DURATION` for one")
+}
+
+// trustValue is the value of -trusted. Setting it to false differs from leaving it out.
+type trustValue struct{ target *tasks.Target }
+
+func (trustValue) IsBoolFlag() bool { return true }
+
+func (v trustValue) String() string { return strconv.FormatBool(v.target != nil && v.target.Trusted) }
+
+func (v trustValue) Set(text string) (err error) {
+	if v.target.Trusted, err = strconv.ParseBool(text); err != nil {
+		return errors.New("expected true or false")
+	}
+	v.target.SecretsToAnyHost = !v.target.Trusted
+	return nil
 }
 
 // NeedsMembers reports whether ResolveHosts needs the pool's complete member list.

@@ -1,14 +1,11 @@
 package retry
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/sender"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -37,25 +34,4 @@ func (o *retryOptions) checkVariables() error {
 		}
 	}
 	return o.CheckSecretEnv()
-}
-
-// warnOfTokenHosts warns about hosts that have only a worker token and may receive the -secret-env
-// variables.
-func (r *retrier) warnOfTokenHosts(ctx context.Context, id tasks.ID) {
-	mayReachMore := len(r.o.Flags.Given("secret-env", "on", "where", "except")) > 0
-	if !mayReachMore || r.o.Quiet {
-		return
-	}
-
-	request := r.request
-	request.Options.WaitWorkersSeconds = new(float64)
-	d, _ := r.client.DryRetry(ctx, id, request) // the retry reports an error
-
-	var names []string
-	for _, w := range d.Workers {
-		if w.Takes && w.TokenOnly {
-			names = append(names, w.Name)
-		}
-	}
-	sender.NoteTokenHosts(r.env, names)
 }

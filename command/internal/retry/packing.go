@@ -8,7 +8,6 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/tasks"
@@ -94,7 +93,7 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	mayHaveFiles := len(preview.Files) > 0 || jobcmd.IsActiveSchedule(&j.job)
 	mayLackPatterns := mayHaveFiles && !record.Complete && len(r.o.Exclude) == 0
 	if mayLackPatterns && slices.ContainsFunc(r.sent, transfer.IsDir) {
-		r.env.Messages().Advise(cmdmsg.Warning, "uploading whole directories, because the agent didn't record which files %s excluded; "+
+		r.env.Warn("uploading whole directories, because the agent didn't record which files %s excluded; "+
 			"hint: if the job used -exclude, cancel this retry and pass it again", j.id.Short())
 	}
 

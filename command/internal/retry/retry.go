@@ -311,7 +311,6 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, err
 	}
 	r.warnOfCheckpoint(ctx, j.id, preview.Checkpoint) // check first, because a successful retry removes the checkpoint
-	r.warnOfTokenHosts(ctx, j.id)
 
 	j.round, err = cl.Retry(ctx, j.id, request)
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {

@@ -169,7 +169,7 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 	}
 
 	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
-	f.incomplete = cmp.Or(f.incomplete, w.GapError())
+	f.incomplete = cmp.Or(f.incomplete, w.GapError(), w.Out.MixedOutput())
 	if err := follow.FinishFiles(ctx, f.env, w.Receiver, nil); err != nil {
 		return err
 	}

@@ -131,8 +131,6 @@ func TestSelectorWithoutEffectWarnsDespiteQuiet(t *testing.T) {
 		wantText(t, f.wantRun(0, []int{2}, "map", "-q", "-on", "web1,db1", "train", ":::", "a"), "-on: no host matches db1")
 		f.wantSaid(0, "event -q -on web* -except gone hello", "-except: no host matches gone")
 
-		said := f.wantRun(0, []int{3}, "submit", "-q", "-where", "slots > 0", "-where", `name == "web2"`, "train")
-		wantText(t, said, `-where '(slots > 0) and (name == "web2")'`)
 		wantText(t, f.wantRun(0, []int{2, 3}, "submit", "-q", "-n", "1", "-n", "2", "train"), "-n was given more than once")
 	})
 }
@@ -169,5 +167,20 @@ func TestHostHomeIsAdvisedOnlyForAnEmptyHomeOnChosenHosts(t *testing.T) {
 		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "-host-home", "-shell", line), "")
 		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "-in", "old.log", "-shell", line), "")
 		wantText(t, f.wantRun(0, []int{2}, "submit", "-on", "web1", "-shell", `echo '~' HEAD~1`), "")
+	})
+}
+
+func TestSelectionNeverFailsOpen(t *testing.T) {
+	inFleet(t, "web1", "web2", func(t *testing.T, f *fleet) {
+		f.wantRun(0, []int{3}, "submit", "-where", `name == "web2"`, "-where", "slots > 0", "train")
+
+		address := f.Agent(2).Info().Addr
+		for _, except := range []string{"WEB1", "me@web1", "web1:22", address, "me@" + address} {
+			if said := f.wantRun(0, []int{3}, "submit", "-all", "-except", except, "train"); strings.Contains(said, "no host matches") {
+				t.Errorf("-except %s says %q", except, said)
+			}
+		}
+
+		wantText(t, f.wantRun(125, nil, "submit", "-where", `version(facts.release) >= version("2.35-0ubuntu0.10")`, "train"), `compare only "2.35-0"`)
 	})
 }

@@ -3,54 +3,66 @@
 package scenarios
 
 import (
-	"strings"
+	"os"
 	"testing"
+	"time"
+
+	"github.com/scagent/scagent/command"
 )
 
-func TestSecretVariableNamesTokenHost(t *testing.T) {
+// In a token pool, n2 has only a worker token.
+func TestSecretVariableStaysOffTokenHost(t *testing.T) {
 	t.Setenv("KEY", "sesame")
 
 	inTokenPool(t, func(t *testing.T, p *savingPool) {
-		failedJob := func(line string) string {
-			defer p.failNext()
-			return p.run(0, "%s", line)
+		const prefersN2 = ` -prefer name=="n2" `
+
+		// failOnce runs a line, fails the one task that it starts, and returns the job's ID and the worker.
+		failOnce := func(line string) (id string, worker int) {
+			id = p.run(0, "%s", line)
+			started := p.next("")
+			started.exit <- 1
+			time.Sleep(time.Second)
+			return id, started.node
+		}
+		job := func(flags string) string {
+			id, _ := failOnce("submit -q -detach " + flags + " x")
+			return id
 		}
 
-		for line, warns := range map[string]bool{
-			"submit -detach -secret-env KEY x":              true,
-			"map -detach -secret-env KEY x ::: a":           true,
-			"map -detach -secret-env KEY -env A={} x ::: a": true,
-			"map -detach -secret-env KEY -on n2 x ::: a":    true,
-			"submit -detach -secret-env KEY -trusted x":     false,
-			"submit -detach -secret-env KEY -on n3 x":       false,
-			"submit -detach -secret-env KEY -except n2 x":   false,
-			"submit -detach -env KEY x":                     false,
+		for line, want := range map[string]int{
+			"submit -q -detach -secret-env KEY" + prefersN2 + "x":                3,
+			"map -q -detach -secret-env KEY" + prefersN2 + "x ::: a":             3,
+			"submit -q -detach -secret-env KEY -trusted=false" + prefersN2 + "x": 2,
+			"submit -q -detach -secret-env KEY -on n2 x":                         2,
+			"map -q -detach -secret-env KEY -on n2 x ::: a":                      2,
+			"submit -q -detach -env KEY" + prefersN2 + "x":                       2,
 
-			"retry -secret-env KEY " + failedJob("submit -q -detach x"):               true,
-			"retry -on n2 " + failedJob("submit -q -detach -on n3 -secret-env KEY x"): true,
-			"retry -secret-env KEY " + failedJob("map -q -detach x ::: a"):            true,
-			"retry -secret-env KEY " + failedJob("submit -q -detach -trusted x"):      false,
+			"retry -q -secret-env KEY " + job(prefersN2):       3,
+			"retry -q " + job("-on n2 -secret-env KEY"):        2,
+			"retry -q -on n2 " + job("-on n3 -secret-env KEY"): 2,
 		} {
-			said := failedJob(line)
-			if got := strings.Contains(said, "may be sent to n2, which has only a worker token"); got != warns {
-				t.Errorf("%s says %q, want a warning = %t", line, said, warns)
+			if _, got := failOnce(line); got != want {
+				t.Errorf("%s runs on n%d, want n%d", line, got, want)
 			}
 		}
 	})
 }
 
-func TestFollowerLearnsThatTokenHostGotSecret(t *testing.T) {
-	t.Setenv("KEY", "sesame")
-
+func TestUnaskedInputStaysOffTokenHost(t *testing.T) {
 	inTokenPool(t, func(t *testing.T, p *savingPool) {
-		go func() {
-			for range 2 {
-				p.next("").exit <- 0
-			}
-		}()
+		p.must(os.WriteFile("input", []byte("private"), 0o600))
+		in, err := os.Open("input")
+		p.must(err)
+		defer in.Close()
 
-		if said := p.run(0, "map -secret-env KEY -on n2 x ::: a b"); strings.Count(said, "was sent to n2") != 1 {
-			t.Errorf("map says %q, want one notice about n2", said)
+		p.adjustEnv = func(e *command.Env) { e.Stdin = in }
+		p.run(0, `submit -q -detach -prefer name=="n2" x`)
+
+		started := p.next("")
+		started.exit <- 0
+		if started.node != 3 {
+			t.Errorf("the task runs on n%d, want n3", started.node)
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
@@ -18,7 +17,7 @@ import (
 // worker, or found an earlier job with the same -key.
 func NoteAccepted(e *cmdutil.Env, s *api.Submitted, mayBeReused bool) {
 	if s.LeftOut != "" {
-		e.Messages().Advise(cmdmsg.Warning, "skipping some workers: %s", printable.Text(s.LeftOut))
+		e.Warn("skipping some workers: %s", printable.Text(s.LeftOut))
 	}
 
 	switch why := printable.Text(s.Unmatched); {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
 )
@@ -69,8 +68,7 @@ func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req api.Reusable
 	req.Detached = !req.Detached
 	if _, err := ask(ctx, s, req, list); err != nil && req.Detached && ctx.Err() == nil {
 		r.missesKeepers = true
-		s.Env.Messages().Advise(cmdmsg.Warning,
-			"the keepers may still have old results for these tasks; hint: remove them with: scagent cache -clear -all")
+		s.Env.Warn("the keepers may still have old results for these tasks; hint: remove them with: scagent cache -clear -all")
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
@@ -41,7 +40,7 @@ func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c 
 
 	err := uploadAllOrNone(ctx, c, files)
 	if err != nil && o.RunOptions.Reuse && ctx.Err() == nil {
-		e.Messages().Advise(cmdmsg.Warning, "%v; note: tasks that need this file will fail unless they are reused", err)
+		e.Warn("%v; note: tasks that need this file will fail unless they are reused", err)
 		return nil
 	}
 	return err

@@ -18,7 +18,7 @@ func warnOfProject(e *cmdutil.Env, o *jobflags.Job) {
 	}
 
 	if job := o.IgnoresEarlierFiles(); job != "" {
-		jobflags.Warner(e)(fmt.Sprintf("the project is uploaded as it is now, without the results of %s; hint: to include them, add -in %s", job, tasks.QuoteWord(job+":*")))
+		e.WarnOf(fmt.Sprintf("the project is uploaded as it is now, without the results of %s; hint: to include them, add -in %s", job, tasks.QuoteWord(job+":*")))
 	}
 }
 

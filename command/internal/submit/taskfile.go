@@ -142,13 +142,15 @@ func (n *namedInputs) restoreAttributes(inputs []tasks.Input) {
 }
 
 // overrideTarget returns the target of a task file with the flags applied. -on, -all and -where
-// replace everything in it except Trusted.
+// replace everything in it except whom it trusts.
 func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.Target {
 	target.Trusted = target.Trusted || o.Target.Trusted
+	target.SecretsToAnyHost = target.SecretsToAnyHost || o.Target.SecretsToAnyHost
 
 	if len(o.Flags.Given("on", "all", "where")) > 0 {
 		replaced := o.Target
 		replaced.Trusted = target.Trusted
+		replaced.SecretsToAnyHost = target.SecretsToAnyHost
 		return replaced
 	}
 

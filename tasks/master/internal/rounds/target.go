@@ -81,7 +81,12 @@ func (p *Plan) targetAmong(workers []taskWorker, s *tasks.Submission, change Tar
 			return tasks.Target{}, err
 		}
 	}
-	return tasks.Target{On: on, Force: s.Target.Force, Trusted: s.Target.Trusted}, nil
+
+	target := s.Target.WithoutSelection()
+	target.Named = changed.GivenNames()
+	target.On = on
+	target.Except = nil
+	return target, nil
 }
 
 // taskWorker is the worker of the newest task at a position of a job.
