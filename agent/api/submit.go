@@ -120,6 +120,8 @@ type Submitted struct {
 	Schedule bool `json:"schedule,omitempty"`
 	// Retries is set if failed tasks are run again, as requested by OptionsSpec.Retry.
 	Retries bool `json:"retries,omitempty"`
+	// Checkpoints is set if a task that restarts may continue from a checkpoint.
+	Checkpoints bool `json:"checkpoints,omitempty"`
 	// Rejoinable confirms that the agent has accepted BatchRequest.Rejoinable.
 	Rejoinable bool `json:"rejoinable,omitempty"`
 	// Accepted is set in response to a Rejoin. The agent already has the first Accepted tasks, and

@@ -131,6 +131,7 @@ func (svc *Service) submitted(id tasks.ID) (api.Submitted, error) {
 		s.From = run.Options.From
 		s.Several = run.Several()
 		s.Retries = run.Options.Retry > 0
+		s.Checkpoints = run.HasCheckpoints()
 		s.InBatch = run.FromInputs()
 		s.JobSeveral = retriesSeveral(run)
 		s.Schedule = run.Every() != "" && !s.InBatch

@@ -176,6 +176,7 @@ func submitted(run *master.Run) api.Submitted {
 
 	s.JobSeveral = retriesSeveral(run)
 	s.Retries = run.Options.Retry > 0
+	s.Checkpoints = run.HasCheckpoints()
 	s.Ordered = run.Options.Ordered
 	s.Search = run.Options.Search() != nil
 	if s.Several {

@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -93,7 +92,7 @@ func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 		e.Status("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
-		e.Messages().Advise(cmdmsg.Warning, "%d %s will fail, because -attempts 1 doesn't allow a restart", n, tasks.Plural(n, "task", "tasks"))
+		e.Warn("%d %s will fail, because -attempts 1 doesn't allow a restart", n, tasks.Plural(n, "task", "tasks"))
 	}
 }
 

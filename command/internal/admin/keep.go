@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -148,7 +147,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	loss += "; note: jobs that have since finished or been cancelled may run again"
 
 	if o.yes {
-		e.Messages().Advise(cmdmsg.Warning, "%s", loss)
+		e.Warn("%s", loss)
 		return nil
 	}
 	e.Warn("%s", loss)

@@ -15,7 +15,7 @@ func (o *Common) Shared() *Common { return o }
 func (o *Common) Define(f *cmdflag.Set) {
 	o.DefineAddr(f)
 	f.Bool(&o.JSON, "json", "print JSON")
-	f.Bool(&o.Quiet, "q", "print no messages except errors and warnings about lost data")
+	f.Bool(&o.Quiet, "q", "print no messages except errors and warnings about results or lost data")
 }
 
 // DefineAddr defines -addr alone, for commands without -json and -q.

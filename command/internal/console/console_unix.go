@@ -7,6 +7,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
@@ -25,3 +27,12 @@ func watchSize(check func()) (stop func()) {
 
 // enableEscapes does nothing: a terminal always interprets escape sequences.
 func enableEscapes(*os.File) {}
+
+// IsInBackground reports whether another process group owns the terminal on standard input. The
+// kernel would then stop this process as soon as it used that terminal.
+func IsInBackground(e *cmdutil.Env) bool {
+	in, _ := e.Stdin.(*os.File)
+	foreground, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP)
+	own, _ := unix.Getpgid(0) // it can't fail for this process
+	return err == nil && foreground != own
+}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/scagent/scagent/command/internal/cmdutil"
+
 	"golang.org/x/sys/windows"
 
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -35,3 +37,6 @@ func enableEscapes(out *os.File) {
 		windows.SetConsoleMode(handle, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) // fails on old versions of Windows
 	}
 }
+
+// IsInBackground reports false, because a console on Windows has no background.
+func IsInBackground(*cmdutil.Env) bool { return false }

@@ -39,6 +39,11 @@ type Format struct {
 	Group      bool // print a task's output when it ends, and only its final attempt's
 	Continues  bool // a new attempt continues from a checkpoint, so its output is expected to differ
 
+	// IsExact says that a program may rely on standard output being that of one attempt. If an
+	// attempt's output is replaced and can't be taken back, Streams.MixedOutput reports that.
+	IsExact bool
+	isRaw   bool // the output is printed unchanged
+
 	// Advice is appended to the warning that a new attempt's output differs from the previous
 	// attempt's. It may be empty.
 	Advice string
@@ -61,6 +66,7 @@ func NewPrinter(f Format, s *Streams) Printer {
 	switch {
 	case !f.Several:
 		p = NewRawPrinter(s)
+		f.isRaw = true
 	case f.Fold:
 		p = newFoldPrinter(s, !f.NoPrefix)
 	default:

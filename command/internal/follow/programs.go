@@ -2,7 +2,6 @@ package follow
 
 import (
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 )
@@ -34,6 +33,6 @@ func nilIfZero(c tasks.Cause) *tasks.Cause {
 // reportBuilds is called after the last result.
 func (w *programWatch) reportBuilds(out *Streams, needsGPU bool) {
 	if line := w.builds.Line(needsGPU); line != "" {
-		out.Advise(cmdmsg.Warning, "%s", line)
+		out.Warn("%s", line)
 	}
 }

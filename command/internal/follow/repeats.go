@@ -1,11 +1,12 @@
 package follow
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -13,8 +14,7 @@ import (
 // its attempt was lost or moved, the filter suppresses the output that the new attempt repeats.
 //
 // It compares standard output and standard error separately. The new attempt's bytes are buffered
-// until they catch up with what was already printed. If they differ, it warns, and prints the new
-// stream from its beginning.
+// until they catch up with what was already printed. If they differ, it takes the printed bytes back or warns, and prints the new stream from its beginning.
 type repeatFilter struct {
 	inner  Printer
 	s      *Streams
@@ -32,6 +32,7 @@ type printedTask struct {
 // printedStream tracks what has been printed of a task's standard output or standard error.
 type printedStream struct {
 	printed     fingerprint
+	hasLine     bool        // printed contains a newline
 	overlap     overlap     // for the current attempt
 	repeat      *comparison // compares new bytes with printed; if nil, they are printed at once
 	buffered    Spool       // the bytes held back during that comparison
@@ -48,8 +49,7 @@ type leftStream struct {
 }
 
 // NewRepeatFilter returns a printer that passes output on to inner, but skips what a task repeats
-// when it restarts after being lost or moved. It uses the Advice, Continues and Several fields of
-// f.
+// when it restarts after being lost or moved. It uses the Advice, Continues, IsExact and Several fields of f.
 func NewRepeatFilter(inner Printer, s *Streams, f Format) Printer {
 	return &repeatFilter{inner: inner, s: s, format: f, tasks: map[int]*printedTask{}, newest: newestAttempts{}}
 }
@@ -206,22 +206,16 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 	}
 }
 
-// printAgain tells the user to ignore what was printed of a stream, and prints the new attempt's
+// printAgain withdraws what was printed of a stream, and prints the new attempt's
 // buffered bytes. like is any event of that stream, and serves as a template.
 func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api.StreamEvent, why string) {
-	if p.format.Advice != "" {
-		why += "; hint: " + p.format.Advice
-	}
 	if !p.continues(like) {
-		prefix := turnPrefix(label, like)
-		if p.format.Several { // only the label says which task is meant
-			prefix = label + ": "
-		}
-		p.s.Advise(cmdmsg.Warning, "%signore the task's earlier output on %s, because %s", prefix, streamNames[StreamIndex(like.Stream)], why)
+		p.withdraw(label, stream, like, why)
 	}
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 
 	stream.printed = fingerprint{}
+	stream.hasLine = false
 	stream.overlap.had = 0
 	stream.left = nil
 
@@ -235,9 +229,30 @@ func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api
 	stream.stopComparing()
 }
 
+// withdraw takes back what was printed of a stream, or else tells the user to ignore it.
+func (p *repeatFilter) withdraw(label string, stream *printedStream, like *api.StreamEvent, why string) {
+	mustBeExact := p.format.IsExact && like.Stream == Stdout && p.s.stdout.kind != forPeople
+	if mustBeExact && p.format.isRaw && p.s.takeBack(stream.printed.size) {
+		return
+	}
+
+	advice := render.Prefixed("; hint: ", p.format.Advice)
+	if wasWritten := p.format.isRaw || stream.hasLine; mustBeExact && wasWritten {
+		p.s.mixedOutput = fmt.Errorf("%w%s", ErrMixedOutput, advice)
+		advice = ""
+	}
+
+	prefix := turnPrefix(label, like)
+	if p.format.Several { // only the label says which task is meant
+		prefix = label + ": "
+	}
+	p.s.Warn("%signore the task's earlier output on %s, because %s%s", prefix, streamNames[StreamIndex(like.Stream)], why, advice)
+}
+
 // print gives output to the inner printer.
 func (p *repeatFilter) print(label string, stream *printedStream, e *api.StreamEvent) {
 	stream.printed.add(e.DataBase64)
+	stream.hasLine = stream.hasLine || slices.Contains(e.DataBase64, '\n')
 	p.inner.Event(label, e)
 }
 

@@ -49,10 +49,13 @@ type Streams struct {
 	preparingSince time.Time
 	// preparationNoted reports whether the message about a long preparation was written.
 	preparationNoted bool
+
+	stdout      stdoutTarget
+	mixedOutput error // see MixedOutput
 }
 
 func NewStreams(e *cmdutil.Env) *Streams {
-	s := &Streams{Printer: e.Messages()}
+	s := &Streams{Printer: e.Messages(), stdout: stdoutTargetOf(e)}
 	s.Printer.Writer = func() io.Writer { return s.WriterOf(Stderr) }
 	s.Out = bufio.NewWriterSize(&shown{e.Stdout, s, e.Terminal}, 64<<10)
 	s.Err = bufio.NewWriterSize(&shown{e.Stderr, s, e.ErrTerminal}, 16<<10)
@@ -122,7 +125,7 @@ func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 // noteTurn warns that a task has switched to another attempt, so its earlier output should be
 // ignored. turn is the result of turnText.
 func (s *Streams) noteTurn(turn string) {
-	s.Advise(cmdmsg.Warning, "%s, so ignore its earlier output", turn)
+	s.Warn("%s, so ignore its earlier output", turn)
 }
 
 // noteEarlierRound tells the user, at most once, when a task's output is from an earlier round

@@ -68,11 +68,8 @@ var forShell = text.MustCompile(`[*?[]|^~(/|$)|\$\w`)
 // prints how(i), the advice on uploading words[i]. For a pattern, it explains how to have it
 // expanded. typed is the command as the user typed it, if it ran without a shell.
 func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed []string, sent []transfer.InputFile, how func(i int) string) {
-	tail := h.tails[e.Index]
+	tail := h.tailOf(e)
 	delete(h.tails, e.Index)
-	if tail == nil && e.Result.Stderr != nil { // with -json it is in the result
-		tail = []byte(*e.Result.Stderr)
-	}
 
 	commandFailed := outcome.ExitStatus(e.Result) != cmdutil.ExitOK && e.Result.Reason != tasks.SetupFailed
 	if h.Said || !commandFailed || outcome.Cancelled(e.Result) {
@@ -204,4 +201,21 @@ func QuoteFlag(s string) string {
 		return s
 	}
 	return tasks.QuoteWord(s)
+}
+
+// tailOf returns the end of the standard error of a task that has ended.
+func (h *MissingFiles) tailOf(e *api.StreamEvent) []byte {
+	if tail := h.tails[e.Index]; tail != nil || e.Result.Stderr == nil {
+		return tail
+	}
+	return []byte(*e.Result.Stderr) // with -json it is in the result
+}
+
+// badDescriptor matches the error for reading a file that is open only for writing.
+var badDescriptor = text.MustCompile(`(?i)bad file descriptor|EBADF`)
+
+// CouldNotRead reports whether a task that has ended complained about a file descriptor, as it does
+// when it reads standard input that wasn't sent. Call it before Say.
+func (h *MissingFiles) CouldNotRead(e *api.StreamEvent) bool {
+	return badDescriptor().Match(h.tailOf(e))
 }

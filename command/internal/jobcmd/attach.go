@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
@@ -159,7 +158,7 @@ func (a *attachment) newPrinter() follow.Printer {
 		log.Printer = follow.NewPrinter(follow.Format{JSONStream: true}, a.Out)
 		return log
 	case a.IsList && o.Lines:
-		format := follow.Format{Advice: "to see only each task's final attempt, attach without -lb"}
+		format := follow.Format{Advice: "to see only each task's final attempt, attach without -lb", IsExact: !a.Submitted.Retries && !a.Submitted.Checkpoints}
 		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(a.Out, false, false), a.Out, format)
 		return log
 	case a.IsList && !o.JSON:
@@ -201,7 +200,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 
 	run, err := finalOverview(ctx, a.client, a.Resumer, a.id)
 	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
-		a.env.Messages().Advise(cmdmsg.Warning, "%d more %s never submitted; hint: finish the job with: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
+		a.env.Warn("%d more %s never submitted; hint: finish the job with: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
 	}
 
 	var received *api.RunSummary
@@ -237,6 +236,8 @@ func (a *attachment) checkComplete(ctx context.Context, run *api.RunSummary, run
 		return a.Unwritten
 	case a.Gaps > 0:
 		return ExplainRemoval(ctx, a.client, a.id, a.GapError())
+	case a.Out.MixedOutput() != nil:
+		return a.Out.MixedOutput()
 	case a.values.lostValues > 0:
 		return ExplainRemoval(ctx, a.client, a.id, a.values.lostValuesError())
 	case runErr != nil && a.IsList: // inputs may be missing

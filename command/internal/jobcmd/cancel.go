@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -104,7 +103,7 @@ func (o *cancelOptions) whyNothing(jobs int) string {
 func noteSilentWorkers(e *cmdutil.Env, names []string) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		e.Messages().Advise(cmdmsg.Warning, "%s isn't responding, so its cancelled tasks may run until it reconnects", printable.Text(name))
+		e.Warn("%s isn't responding, so its cancelled tasks may run until it reconnects", printable.Text(name))
 	}
 }
 

@@ -134,6 +134,6 @@ func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted)
 		w.env.Messages().Advise(cmdmsg.Warning, "%s", printable.Text(m.Text))
 	}
 	if run.LeftOut != "" {
-		w.env.Messages().Advise(cmdmsg.Warning, "skipped some workers: %s", printable.Text(run.LeftOut))
+		w.env.Warn("skipped some workers: %s", printable.Text(run.LeftOut))
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/projectdir"
-	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outside"
@@ -62,7 +61,7 @@ func (o *Job) UseActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line string
 		i := slices.IndexFunc(environments, func(env activatedEnvironment) bool { return env.provides(file) })
 		if i >= 0 {
 			text := fmt.Sprintf("the task won't use %s from your %s", name, environments[i].title)
-			o.informOf(e, cmdmsg.Warning, text+notice.AdviceOnPath+notice.AdviceFor(o.NeedsGPU()))
+			o.warnOf(e, text+notice.AdviceOnPath+notice.AdviceFor(o.NeedsGPU()))
 			return
 		}
 	}

@@ -75,7 +75,7 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 
 		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, cmdmsg.Note, enteredNotice(dirs)) },
 		Unsettled: func(paths []string) { o.warnOf(e, unsettledNotice(paths)) },
-		Unsent:    func(variables []mine.UnsentVariable) { o.informOf(e, cmdmsg.Warning, o.unsentNotice(variables)) },
+		Unsent:    func(variables []mine.UnsentVariable) { o.warnOf(e, o.unsentNotice(variables)) },
 	}
 	if o.located != nil {
 		options.Project = o.located.Path

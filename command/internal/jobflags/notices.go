@@ -7,7 +7,11 @@ import (
 )
 
 // warnOf prints a warning about preparing the job, even with -q.
-func (o *Job) warnOf(e *cmdutil.Env, text string) { o.show(e, cmdmsg.Warning, text) }
+func (o *Job) warnOf(e *cmdutil.Env, text string) {
+	if text != "" {
+		o.show(e, cmdmsg.Warning, text)
+	}
+}
 
 func (o *Job) show(e *cmdutil.Env, level cmdmsg.Level, text string) {
 	if o.Notify != nil {
@@ -27,7 +31,7 @@ func (o *Job) informOf(e *cmdutil.Env, level cmdmsg.Level, text string) {
 	}
 }
 
-// Warner returns a function that prints a warning, except with -q. Its text may come from another host.
+// Warner returns a function that prints a warning that concerns no result, except with -q. Its text may come from another host.
 func Warner(e *cmdutil.Env) func(text string) {
 	return func(text string) { e.Messages().Advise(cmdmsg.Warning, "%s", printable.Text(text)) }
 }

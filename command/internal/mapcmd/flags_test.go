@@ -102,7 +102,7 @@ func TestTemplateLines(t *testing.T) {
 		line     string
 	}{
 		{"appended", tasks.Task{}, []string{"echo"}, false, "a b", "echo 'a b'"},
-		{"not appended to a number", tasks.Task{}, []string{"echo", "{#}"}, false, "x", "echo 7"},
+		{"not appended to a number", tasks.Task{}, []string{"echo", "{#}"}, false, "x", "echo 7 # x"},
 		{"number of -array", tasks.Task{}, []string{"echo"}, true, "x", "echo # x"},
 		{"filled in is not filled in again", tasks.Task{}, []string{"{}", "x{}{}"}, false, "{#}", "'{#}' 'x{#}{#}'"},
 		{"shell", tasks.Task{Shell: "cat {} | wc"}, nil, false, "it's", `cat 'it'\''s' | wc`},

@@ -95,6 +95,6 @@ func (o *mapOptions) noteUnsentInput(e *cmdutil.Env) {
 	}
 
 	if hints.HasUnreadInput(e) {
-		e.Messages().Advise(cmdmsg.Warning, "standard input isn't sent to the tasks; hint: give each task a file with: %s", e.LineWith("-stdin", "FILE"))
+		e.Warn("standard input isn't sent to the tasks; hint: give each task a file with: %s", e.LineWith("-stdin", "FILE"))
 	}
 }

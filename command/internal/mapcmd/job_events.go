@@ -195,6 +195,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	if m.batch.HasRejoined() {
 		m.locked(func() { m.failed = cmp.Or(m.failed, job.GapError()) })
 	}
+	m.locked(func() { m.failed = cmp.Or(m.failed, m.Out.MixedOutput()) })
 	return m.close(ctx, job.Broken)
 }
 

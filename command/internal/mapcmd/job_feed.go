@@ -87,6 +87,7 @@ func (m *mapper) whenNotFull(f func()) (more bool) {
 // needed. An error ends the reading of inputs.
 func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool, err error) {
 	if skip, line := m.log.skipOrNumber(&in); skip {
+		m.claimResults(&in)
 		return m.whenNotFull(func() {
 			m.skipped++
 			m.log.out.WriteString(line)

@@ -186,7 +186,7 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 			seq, ok, command, bad := parseJob(text)
 			switch {
 			case err == io.EOF && bad == nil:
-				l.done.addCut(text, command, ok)
+				l.done.addCut(text, seq, command, ok)
 				l.stale.times.add(text, seq, command)
 			case err == io.EOF && (n > 1 || strings.HasPrefix(follow.JoblogHead, text)):
 			case bad != nil:

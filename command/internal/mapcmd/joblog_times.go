@@ -36,7 +36,7 @@ func (l *loggedTimes) add(line string, seq int, command string) {
 	start := parseMillis(columns[startColumn])
 	end := start + parseMillis(columns[runtimeColumn])
 
-	l.byKey[l.id.inputKey(shellwords.Split(command))] = start
+	l.byKey[l.id.inputKey(shellwords.Split(command), seq)] = start
 	l.byNumber[seq] = start
 	l.periods = append(l.periods, period{start - fileClockMillis, end + fileClockMillis})
 }
@@ -66,7 +66,7 @@ func (l *loggedTimes) finish() {
 // startOf returns when the latest task for an input started. If the input was logged with a
 // different command, it is looked up by its number.
 func (l *loggedTimes) startOf(in *replacement.Input) (start int64, known bool) {
-	start, found := l.byKey[l.id.inputKey(l.id.words(in))]
+	start, found := l.byKey[l.id.inputKey(l.id.words(in), in.Seq)]
 	if !found {
 		start = l.byNumber[in.Seq]
 	}

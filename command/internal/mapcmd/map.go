@@ -28,7 +28,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	o.stdinAgain = secondReader(e.Stdin)
 	stdinAhead := secondReader(e.Stdin)
 	stdinForCost := secondReader(e.Stdin)
-	err := o.openSources(transfer.WithLateEnd(e.Stdin), jobflags.Warner(e))
+	err := o.openSources(transfer.WithLateEnd(e.Stdin), e.WarnOf)
 	defer o.table.closeUnread()
 	if err != nil {
 		return 0, err
@@ -96,7 +96,6 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 
 		sample := m.template.task(sampleInput(o.width(), 1, 1))
 		m.sample = sample
-		s.WarnOfTokenHosts(ctx, sample, o.Target)
 		if err := o.countSlots(ctx, s.Client, sample); err != nil {
 			return 0, err
 		}

@@ -16,9 +16,42 @@ import (
 type identity struct {
 	template *taskTemplate
 	seed     maphash.Seed
-	count    int            // the number of words in a command line
-	fixed    map[int]string // words that are the same for all inputs
-	numbered map[int]bool   // words that contain the input's number, which can differ between runs
+	count    int                  // the number of words in a command line
+	fixed    map[int]string       // words that are the same for all inputs
+	numbered map[int]numberedWord // words that contain the input's number, which can differ between runs
+}
+
+// numberedWord describes the beginning and the end of a word as far as they contain only fixed text
+// and the input's number, for which sampleNumber stands. In {#}-{}.png, that is only the number.
+type numberedWord struct{ prefix, suffix string }
+
+// sampleNumber is a number that no command contains by chance.
+const sampleNumber = "1987654321"
+
+// numberedWordOf compares a word for two inputs that both have sampleNumber.
+func numberedWordOf(a, b string) (w numberedWord) {
+	parts, others := strings.SplitAfter(a, sampleNumber), strings.SplitAfter(b, sampleNumber)
+	for len(parts) > 0 && parts[0] == others[0] {
+		w.prefix += parts[0]
+		parts, others = parts[1:], others[1:]
+	}
+
+	for last := len(parts) - 1; last > 0 && parts[last] == others[last]; last-- {
+		w.suffix = sampleNumber + strings.TrimSuffix(parts[last], sampleNumber) + w.suffix
+	}
+	return w
+}
+
+// without returns word without the number seq. A number between two parts of the input stays, since
+// it can't be told from them, so such an input counts as done only under the same number.
+func (w numberedWord) without(word string, seq int) string {
+	if w == (numberedWord{}) {
+		return word
+	}
+
+	number := strconv.Itoa(seq)
+	word = strings.TrimPrefix(word, strings.ReplaceAll(w.prefix, sampleNumber, number))
+	return strings.TrimSuffix(word, strings.ReplaceAll(w.suffix, sampleNumber, number))
 }
 
 // sampleInput returns a made-up input with width values and the number seq. For different n, every
@@ -38,16 +71,16 @@ func sampleInput(width, n, seq int) *replacement.Input {
 }
 
 func newIdentity(t *taskTemplate) *identity {
-	id := &identity{template: t, seed: maphash.MakeSeed(), fixed: map[int]string{}, numbered: map[int]bool{}}
-	words := id.words(sampleInput(t.width, 1, 1))
-	renumbered := id.words(sampleInput(t.width, 1, 2))
-	other := id.words(sampleInput(t.width, 2, 1))
+	id := &identity{template: t, seed: maphash.MakeSeed(), fixed: map[int]string{}, numbered: map[int]numberedWord{}}
+	seq, _ := strconv.Atoi(sampleNumber)
+	words := id.words(sampleInput(t.width, 1, seq))
+	other := id.words(sampleInput(t.width, 2, seq))
 
 	id.count = len(words)
 	for i, w := range words {
 		switch {
-		case w != renumbered[i]:
-			id.numbered[i] = true
+		case strings.Contains(w, sampleNumber):
+			id.numbered[i] = numberedWordOf(w, other[i])
 		case w == other[i]:
 			id.fixed[i] = w
 		}
@@ -72,16 +105,14 @@ func (id *identity) hasCommand(words []string) bool {
 	return true
 }
 
-// inputKey returns a hash that identifies the input of a command line. It skips the words that
-// contain the input's number.
-func (id *identity) inputKey(words []string) uint64 {
+// inputKey returns a hash that identifies the input of a command line. It leaves out seq, the
+// input's number in that line.
+func (id *identity) inputKey(words []string, seq int) uint64 {
 	var h maphash.Hash
 	h.SetSeed(id.seed)
 	for i, w := range words {
-		if !id.numbered[i] {
-			h.WriteString(w)
-			h.WriteByte(0)
-		}
+		h.WriteString(id.numbered[i].without(w, seq))
+		h.WriteByte(0)
 	}
 	return h.Sum64()
 }
@@ -133,7 +164,7 @@ func newDoneJobs(t *taskTemplate, failedToo bool) *doneJobs {
 // add records a joblog row: the input's number, whether its task exited with 0, and the command.
 func (d *doneJobs) add(seq int, ok bool, command string) {
 	words := shellwords.Split(command)
-	key := d.id.inputKey(words)
+	key := d.id.inputKey(words, seq)
 	d.owners[seq] = key
 	d.last = max(d.last, seq)
 	if d.foreign != nil {
@@ -166,9 +197,9 @@ func (d *doneJobs) add(seq int, ok bool, command string) {
 
 // addCut records a final row that has no newline, and so may be truncated. The row counts only if
 // an input produces exactly this command, and is then written to the joblog again.
-func (d *doneJobs) addCut(line, command string, ok bool) {
+func (d *doneJobs) addCut(line string, seq int, command string, ok bool) {
 	if ok || d.failedToo {
-		d.cut = map[uint64]string{d.id.inputKey(shellwords.Split(command)): line + "\n"}
+		d.cut = map[uint64]string{d.id.inputKey(shellwords.Split(command), seq): line + "\n"}
 	}
 }
 
@@ -197,7 +228,7 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 	}
 
 	// First look among the rows that have the current command.
-	k := d.id.inputKey(d.id.words(in))
+	k := d.id.inputKey(d.id.words(in), in.Seq)
 	if _, again := d.jobs[jobID{in.Seq, k}]; again {
 		return false, ""
 	}
@@ -247,7 +278,7 @@ func (d *doneJobs) takeShortLine(in *replacement.Input) (found, moved bool) {
 	short.Values = in.Short.Values
 	short.Columns = in.Short.Columns
 
-	key := d.id.inputKey(d.id.words(&short))
+	key := d.id.inputKey(d.id.words(&short), in.Seq)
 	if d.short[key] == 0 {
 		return false, false
 	}

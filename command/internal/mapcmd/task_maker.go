@@ -177,3 +177,9 @@ func (m *taskMaker) firstResult(job *openJob) error {
 	}
 	return nil
 }
+
+// claimResults records the result paths of an input that an earlier run has done, so that no other
+// input overwrites them.
+func (m *taskMaker) claimResults(in *replacement.Input) {
+	m.firstResult(&openJob{Input: *in, places: m.o.each.resultPlaces(in, m.o.OutDir)}) // an earlier input may have them too
+}

@@ -84,7 +84,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	_, p.common.UsesSlot = sample.WithSlot(1)
 
 	mayLackInput := o.array != nil || o.grouped || o.packsEach()
-	p.named = mayLackInput && !p.shows()
+	p.named = mayLackInput && !p.shows() || p.hasOnlyNumber()
 	return p
 }
 
@@ -211,6 +211,12 @@ func fitsJS(value string) bool {
 func (p *taskTemplate) shows() bool {
 	in := sampleInput(p.width, 1, 1)
 	return hasAll(p.command(in), in)
+}
+
+// hasOnlyNumber reports whether the commands of two inputs differ only in their numbers.
+func (p *taskTemplate) hasOnlyNumber() bool {
+	first := p.command(sampleInput(p.width, 1, 1))
+	return first == p.command(sampleInput(p.width, 2, 1)) && first != p.command(sampleInput(p.width, 1, 2))
 }
 
 // hasAll reports whether the text contains each value of an input.

@@ -68,7 +68,7 @@ func TestActivatedEnvironmentWarning(t *testing.T) {
 			"map -image alpine python3 ::: a":   "",
 			"map -local python3 ::: a":          "",
 			"submit -all python3":               "",
-			"submit -q python3":                 "",
+			"submit -q python3":                 python,
 		} {
 			if got := p.unusedProgram(line); got != want {
 				t.Errorf("%s warns of %q, want %q", line, got, want)

@@ -270,12 +270,13 @@ func TestNothingIsDroppedInSilence(t *testing.T) {
 
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,a,1")
+		p.must(os.Truncate("a", 17<<20))
 		in, err := os.Open("a")
 		p.must(err)
 		defer in.Close()
 
 		if said := p.runOn("submit edit", func(e *command.Env) { e.Stdin = in }); !strings.Contains(said, "scagent submit -stdin edit") {
-			t.Errorf("with a file on standard input, submit says %q, want a line with -stdin", said)
+			t.Errorf("with a large file on standard input, submit says %q, want a line with -stdin", said)
 		}
 	})
 }

@@ -267,7 +267,9 @@ func TestRestartedTaskPrintsNotice(t *testing.T) {
 		"scagent: note: the task restarted on w2 (attempt 2)\n"+
 			"scagent: warning: ignore the task's earlier output on stdout, because its new output is different\n"+
 			"scagent: hint: to print only the final attempt, add -group\n")
-	cmdtest.NewConsole("").Want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n", "")
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n",
+		"scagent: warning: ignore the task's earlier output on stdout, because its new output is different\n"+
+			"scagent: hint: to print only the final attempt, add -group\n")
 }
 
 // The stream ends when the agent dies.

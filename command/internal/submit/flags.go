@@ -18,8 +18,12 @@ import (
 type Options struct {
 	jobflags.Job
 
-	task     string
-	stdin    bool
+	task  string
+	stdin bool
+
+	leavesInputUnsent bool // there may be standard input that the task doesn't get
+	hasWarnedOfInput  bool
+
 	tty      bool
 	group    bool
 	fold     bool
@@ -63,7 +67,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	var inputs, setupInputs []string // parsed last, because they may refer to jobs in a later -after
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
-	f.Bool(&o.stdin, "stdin", "stream your standard input to the task")
+	f.Bool(&o.stdin, "stdin", "stream your standard input to the task; a file of up to 16 MiB is sent even without this")
 	f.Bool(&o.tty, "tty", "give the task a terminal, for a shell, an editor or a debugger; every key goes to the task, including Ctrl-C. Ignored if your standard input or output is not a terminal")
 
 	f.StartGroup("Limits, retries and detaching")

@@ -121,6 +121,8 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		return 0, syncErr
 	case f.hasRejoined && job.Gaps > 0:
 		return 0, job.GapError()
+	case f.Out.MixedOutput() != nil && f.endings.ExitStatus() == cmdutil.ExitOK:
+		return 0, f.Out.MixedOutput()
 	}
 
 	if f.o.HasProject() {
@@ -296,6 +298,7 @@ func (o *Options) printFormat(several, color bool) follow.Format {
 		Color:      color,
 		Group:      o.group,
 		Continues:  o.HasCheckpoint(),
+		IsExact:    o.RunOptions.Retry == 0 && !o.HasCheckpoint(),
 		Advice:     "to print only the final attempt, add -group",
 	}
 }

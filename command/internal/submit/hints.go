@@ -5,7 +5,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdmsg"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/command/internal/shellwords"
@@ -34,6 +33,11 @@ func sayEarlyHint(s *sender.Sender, o *Options) {
 // sayHint prints a hint if a task failed because a local file wasn't uploaded, or a glob wasn't
 // expanded.
 func (f *follower) sayHint(e *api.StreamEvent) {
+	if f.o.leavesInputUnsent && f.Hint.CouldNotRead(e) {
+		f.Out.Flush() // the task's own message comes first
+		f.o.warnOfUnsentInput(f.Env)
+	}
+
 	words, typed := f.o.Operands, f.o.Operands
 	if f.o.Shell != "" {
 		words = shellwords.Split(f.o.Shell)
@@ -47,16 +51,4 @@ func (f *follower) sayHint(e *api.StreamEvent) {
 		return
 	}
 	f.Hint.Say(f.Out, e, words, typed, f.o.SentFiles(), func(i int) string { return hints.HowToSend(words[i]) })
-}
-
-// noteUnsentInput warns if there is data on standard input that the task won't receive, and reports
-// whether there was any.
-func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
-	takesInput := len(o.Flags.Given("stdin", "tty", "task")) == 0 && !o.CallsFunction()
-	if !takesInput || !hints.HasUnreadInput(e) {
-		return false
-	}
-
-	e.Messages().Advise(cmdmsg.Warning, "standard input isn't sent to the task; hint: send it with: %s", e.LineWith("-stdin"))
-	return true
 }

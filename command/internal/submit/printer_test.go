@@ -81,6 +81,7 @@ func TestPrinters(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			stdout, stderr := play(t, c.args, c.several, false, c.events...)
+			stderr, _, _ = strings.Cut(stderr, "scagent: warning: ") // about a restart
 			if stdout != c.stdout || stderr != c.stderr {
 				t.Errorf("stdout %q\n  want %q\nstderr %q\n  want %q", stdout, c.stdout, stderr, c.stderr)
 			}

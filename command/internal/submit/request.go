@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 )
 
 // request returns the submit request and the builder for its task. The caller still has to add the
@@ -18,6 +19,16 @@ func (o *Options) request(stdin io.Reader, note func(string)) (*api.SubmitReques
 	shared, err := o.SharedPart(note)
 	if err != nil {
 		return nil, nil, err
+	}
+
+	if o.takesUnaskedInput() {
+		shared.Stdin, o.leavesInputUnsent = unaskedInput(stdin)
+	}
+	if o.leavesInputUnsent {
+		programs.MarkUnsentInput(&shared.Task)
+	}
+	if shared.Stdin != nil && !o.Target.SecretsToAnyHost { // the user may not know that the file is sent
+		o.Target.Trusted = true
 	}
 
 	b, err := o.readWithStdin(shared, stdin)

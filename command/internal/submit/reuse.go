@@ -6,7 +6,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks/reuse"
 )
@@ -27,7 +26,7 @@ func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.Su
 	}
 
 	if unseen := o.reuser.UnseenNotice(c); unseen != "" {
-		jobflags.Warner(s.Env)(unseen)
+		s.Env.WarnOf(unseen)
 	}
 	if why != "" && !c.IsFound {
 		s.Env.NoteOf(why)

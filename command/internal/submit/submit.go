@@ -63,7 +63,6 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		o.SetOptions(&req.Options)
 
 		jobflags.WarnOfUnknownZone(e, &req.Options)
-		s.WarnOfTokenHosts(ctx, &b.Task, req.Target)
 		if o.DryRun && o.reuser == nil {
 			*req.Task.Task() = b.Task
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
@@ -144,7 +143,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	}
 
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
-		jobflags.Warner(s.Env)(w.Text)
+		s.Env.WarnOf(w.Text)
 	}
 	sender.NoteAccepted(s.Env, &run, o.RunOptions.Reuse)
 	s.WarnOfMissedKeepers(ctx, &req.Options, &run)
