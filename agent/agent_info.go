@@ -23,8 +23,12 @@ import (
 )
 
 // Info returns the agent's identity, addresses, settings and counters, as `scagent info` prints
-// them. Call it only after Start has succeeded.
+// them. Before Start, it returns the zero Info.
 func (a *Agent) Info() api.Info {
+	if !a.hasParts.Load() {
+		return api.Info{}
+	}
+
 	self := a.pool.Self()
 	_, draining := a.health.Wanted()
 

@@ -20,6 +20,7 @@ type lifetime struct {
 	logger    *slog.Logger
 	stdLogger *log.Logger // the same log as logger, for APIs that need a *log.Logger
 	state     atomic.Int32
+	hasParts  atomic.Bool     // Start has opened all parts; it stays set after Close
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup // goroutines of the agent itself

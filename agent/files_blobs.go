@@ -15,19 +15,30 @@ const MaxBlobBytes = content.MaxBytes
 
 // PutBlob stores the data from r as a blob, and returns the hash by which tasks can refer to it
 // (see tasks.Content). A blob that no task uses is removed after 10 minutes. The size limit is
-// MaxBlobBytes. Call PutBlob only after Start.
+// MaxBlobBytes. Before Start, it returns ErrNotStarted.
 func (q *queue) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
+	if !q.hasParts.Load() {
+		return "", 0, ErrNotStarted
+	}
 	return q.contents.Put(ctx, r)
 }
 
 // DropBlob undoes one PutBlob. Call it when no further tasks will use the blob. The blob is removed
 // once the last task that uses it has ended, unless it is kept for a retry or another PutBlob has
 // stored it too.
-func (q *queue) DropBlob(hash string) { q.contents.Withdraw(hash) }
+func (q *queue) DropBlob(hash string) {
+	if q.hasParts.Load() {
+		q.contents.Withdraw(hash)
+	}
+}
 
 // OpenBlob opens the blob with the given hash, and also returns its size. The caller must close it.
 // OpenBlob returns an error if this agent doesn't have the blob, or if the blob is damaged.
 func (q *queue) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
+	if !q.hasParts.Load() {
+		return nil, 0, ErrNotStarted
+	}
+
 	f, size, err := q.contents.Get(hash)
 	if errors.Is(err, blob.ErrDamaged) { // the caller adds the file's name to this error
 		return nil, 0, err

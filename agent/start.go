@@ -72,6 +72,7 @@ func (a *Agent) startSteps() []step {
 		a.startBeacon,
 
 		// Stored tasks continue, and the agent accepts new ones.
+		a.exposeParts,
 		a.startTasks,
 		a.startQueue,
 		a.startAPI,
@@ -83,6 +84,12 @@ func (a *Agent) startSteps() []step {
 		// Hooks start last, because they can use the API.
 		a.startHooks,
 	}
+}
+
+// exposeParts enables the methods that need the agent's parts, but not a running agent.
+func (a *Agent) exposeParts(context.Context) error {
+	a.hasParts.Store(true)
+	return nil
 }
 
 // afterStep is called after each step of a start. Only tests change it.
