@@ -6,11 +6,14 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
@@ -68,6 +71,28 @@ func (a *Agent) fitOf(stateDir string) home.Fit {
 		return home.IsForeign
 	}
 	return state.FitOf(stateDir, a.ownFunctions())
+}
+
+// awaitTakeover waits up to siblingPatience until the agent of the directory that stores id is in the
+// member list. That agent may be a caretaker in any copy, and may still be starting or joining. It
+// implements jobs.Owners.AwaitTakeover.
+func (s *siblings) awaitTakeover(ctx context.Context, id tasks.ID) {
+	for _, d := range s.a.home.ProgramDirs() {
+		contact, isKnown := d.Contact()
+		if !isKnown || !strings.HasPrefix(contact.Node, id.Owner()) {
+			continue
+		}
+
+		if !d.InUse() && !state.HasJobs(d.Path) { // it will get no caretaker
+			continue
+		}
+
+		wake.Until(ctx, siblingInterval/10, siblingPatience, func() bool {
+			m, isMember := s.a.pool.Member(contact.Node)
+			return isMember && m.Status.Present()
+		})
+		return
+	}
 }
 
 func (s *siblings) caretakerOf(dir string) *caretaker {

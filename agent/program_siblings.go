@@ -69,6 +69,7 @@ func (a *Agent) openSiblings(context.Context) error {
 	a.siblingsOfHost = s
 	a.owners.KeyOwner = s.keyOwner
 	a.owners.Siblings = s.presentNodes
+	a.owners.AwaitTakeover = s.awaitTakeover
 	return nil
 }
 

@@ -231,6 +231,28 @@ func TestNextVersionRunsTheJobsOfTheOneThatItOverlaps(t *testing.T) {
 	})
 }
 
+func TestWaitRightAfterStartOutlastsSlowTakeover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		first, second := h.start("shop"), h.start("shop")
+		job := second.enqueue(t, "ann", "", time.Minute)
+		dir := home.ProgramDir{Path: second.Info().StateDir}
+		first.stop(t)
+		second.stop(t)
+
+		// While this lock is held, no copy can take over the directory.
+		release, err := dir.Care()
+		h.must(err)
+		next := h.start("shop")
+		time.AfterFunc(3*time.Second, release)
+
+		if n, err := next.remind.Job(next.Agent, job.ID).Wait(t.Context()); n != 3 || err != nil {
+			t.Errorf("Wait = %d, %v; want 3", n, err)
+		}
+	})
+}
+
 func TestStopWarnsOfJobsThatNothingWillRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -68,6 +68,9 @@ type Owners struct {
 	// Siblings returns the ids of the other copies of this program, whose jobs are listed along
 	// with this node's. It may be nil.
 	Siblings func() []string
+	// AwaitTakeover blocks while the task or run belongs to a stopped copy of this program whose jobs
+	// are about to be taken over. It may be nil.
+	AwaitTakeover func(context.Context, tasks.ID)
 	// WaitHere returns text to append to an error message if the task, or a task of the run, is
 	// waiting on this node's worker. It may be nil.
 	WaitHere func(tasks.ID) string
@@ -100,6 +103,11 @@ func (o *Owners) Locate(ctx context.Context, id tasks.ID) (*Remote, error) {
 	owners, known := OwnersOf(o.Members(), id)
 	if strings.HasPrefix(o.Self, id.Owner()) && (len(owners) == 0 || o.knows(id)) {
 		return nil, nil
+	}
+
+	if len(owners) == 0 && o.AwaitTakeover != nil {
+		o.AwaitTakeover(ctx, id)
+		owners, known = OwnersOf(o.Members(), id)
 	}
 
 	if len(owners) == 0 {
