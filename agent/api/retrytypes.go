@@ -6,7 +6,8 @@ import (
 )
 
 // RetryRequest is the optional body of POST /v1/tasks/{id}/retry. Each field that is set overrides
-// the job's original setting, except the options that OptionsSpec.Apply leaves unchanged.
+// the job's original setting, but a new value for an option that OptionsSpec.Apply leaves unchanged
+// is an error.
 type RetryRequest struct {
 	Options OptionsSpec `json:"options"`
 	Argv    []string    `json:"argv,omitempty"` // a new command; for a map job, with replacement strings

@@ -57,6 +57,20 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 	return p.Submission(retarget{change, &r.m.roster})
 }
 
+// FirstOptions returns the options with which the job of r was submitted, before any retry or change.
+func (r *Run) FirstOptions() (tasks.Options, error) {
+	first, err := r.FirstRun()
+	if err != nil {
+		return tasks.Options{}, err
+	}
+
+	rec, err := r.m.archive.Submission(first.id)
+	if err != nil {
+		return tasks.Options{}, err
+	}
+	return rec.Options, nil
+}
+
 // planRetry returns the job that r belongs to, and the plan for retrying id. id is the id of r or
 // of one of its tasks.
 func (r *Run) planRetry(id tasks.ID) (*Job, *rounds.Plan, error) {

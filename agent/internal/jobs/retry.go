@@ -100,7 +100,7 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 }
 
 func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none api.Submitted, _ error) {
-	c, err := svc.changesOf(ctx, req)
+	c, err := svc.changesOf(ctx, id, req)
 	if err != nil {
 		return none, err
 	}
@@ -133,7 +133,7 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none api
 }
 
 func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none api.DryRun, _ error) {
-	c, err := svc.changesOf(ctx, req)
+	c, err := svc.changesOf(ctx, id, req)
 	if err != nil {
 		return none, err
 	}

@@ -23,6 +23,8 @@ type retryChanges struct {
 	project    *tasks.Task          // the replacement project, from newProject
 
 	syntax replacement.Syntax // a batch's placeholder syntax; set by changeBatchOptions
+
+	firstOptions func() (tasks.Options, error) // reads the options with which the job was submitted
 }
 
 // changeTarget applies the changes of a retry to the target of a batch or a schedule. It returns an error if -except
@@ -88,8 +90,9 @@ func lacksConfig(image *tasks.Image) bool {
 }
 
 // changesOf prepares a retry request to be applied, by checking and storing its files.
-func (svc *Service) changesOf(ctx context.Context, req Retry) (c *retryChanges, err error) {
+func (svc *Service) changesOf(ctx context.Context, id tasks.ID, req Retry) (c *retryChanges, err error) {
 	c = &retryChanges{Retry: req}
+	c.firstOptions = func() (tasks.Options, error) { return svc.firstOptions(id) }
 	if len(c.On) > 0 || c.Where != "" || len(c.Except) > 0 {
 		c.target = &master.TargetChange{On: c.On, Where: c.Where, Except: c.Except}
 	}
@@ -150,6 +153,10 @@ func (c *retryChanges) changeOptions(o *tasks.Options) (err error) {
 		default:
 			return api.BadRequest("invalid value %.80q in clear: expected timeout_seconds, setup_timeout_seconds, retry or priority", name)
 		}
+	}
+
+	if err := cmp.Or(checkStartAndKey(&c.Options, c.firstOptions), checkLimitsAndPace(&c.Options, o)); err != nil {
+		return err
 	}
 
 	*o, err = c.Options.Apply(*o)
