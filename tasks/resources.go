@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -144,45 +143,4 @@ func (r Resources) join(amount func(name string) string) string {
 		parts = append(parts, name+"="+amount(name))
 	}
 	return strings.Join(parts, ",")
-}
-
-// SlotMark is the placeholder that a worker replaces with the number of the task's slot, if
-// Task.UsesSlot is set.
-const SlotMark = "{%}"
-
-// WithSlot is for scagent's own use. It returns a copy of t with the slot number in place of each
-// SlotMark in its command, directory and variables, other than secrets. In Args, it replaces only a
-// function's arguments that are exactly SlotMark. changed reports whether it replaced anything.
-func (t Task) WithSlot(slot int) (_ Task, changed bool) {
-	number := strconv.Itoa(slot)
-	fill := func(s string) string {
-		changed = changed || strings.Contains(s, SlotMark)
-		return strings.ReplaceAll(s, SlotMark, number)
-	}
-
-	t.changeShell(fill)
-	t.Dir = fill(t.Dir)
-
-	// Clone these before changing them, because other copies of the task share them.
-	t.Argv = slices.Clone(t.Argv)
-	t.Args = slices.Clone(t.Args)
-	t.Env = maps.Clone(t.Env)
-
-	for i, s := range t.Argv {
-		t.Argv[i] = fill(s)
-	}
-
-	for i, arg := range t.Args {
-		if string(arg) == `"`+SlotMark+`"` && t.Kind != File {
-			t.Args[i] = json.RawMessage(fill(SlotMark))
-		}
-	}
-
-	for name, s := range t.Env {
-		if _, isSecret := t.SecretEnv[name]; !isSecret { // the worker has added the secrets to Env, and they must not change
-			t.Env[name] = fill(s)
-		}
-	}
-
-	return t, changed
 }

@@ -40,19 +40,32 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string, syntax replaceme
 	syntax.Names = names
 	syntax = syntax.ForRetry(in, texts...)
 
-	var filled []string
+	var words []replacement.Word
 	takesInput := t.Origin != nil && t.Origin.Separate
 	for _, text := range texts {
 		word := syntax.Argument(text, func(name string) bool { return namesFile(t, name) })
-		filled = append(filled, word.Arguments(in)...)
+		words = append(words, word)
 
 		takesInput = takesInput || word.HasReplacement()
 		t.UsesSlot = t.UsesSlot || strings.Contains(word.Fill(&replacement.Input{}, replacement.AsIs), tasks.SlotMark)
 	}
 	if !takesInput {
-		filled = append(filled, replacement.AllValues(in)...)
+		words = append(words, replacement.Word{{Of: replacement.AllValues}})
 	}
-	setCommand(t, filled)
+
+	command := func(in *replacement.Input) *tasks.Task {
+		var filled tasks.Task
+		for _, word := range words {
+			filled.Argv = append(filled.Argv, word.Arguments(in)...)
+		}
+		return &filled
+	}
+
+	filled := command(in)
+	if t.UsesSlot {
+		t.KeepSlotMarks(filled, command(in.WithMaskedSlotMarks()))
+	}
+	setCommand(t, filled.Argv)
 }
 
 // namesFile reports whether name is one of t's input files. It doesn't look inside t's tree: if

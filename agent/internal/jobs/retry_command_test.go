@@ -25,3 +25,16 @@ func TestReplaceCommandOfInput(t *testing.T) {
 		}
 	}
 }
+
+func TestNewCommandLeavesSlotMarkInInput(t *testing.T) {
+	task := &tasks.Task{Kind: tasks.Command, InputText: "a{%}"}
+	for _, c := range []struct{ argv, want []string }{
+		{[]string{"x", "{}", "{%}"}, []string{"x", "a{%}", "3"}},
+		{[]string{"x", "{%}", "{}"}, []string{"x", "3", "a{%}"}},
+	} {
+		replaceCommand(task, 0, c.argv, replacement.UnknownSyntax())
+		if got, _ := task.WithSlot(3); !slices.Equal(got.Argv, c.want) {
+			t.Errorf("%q runs as %q, want %q", c.argv, got.Argv, c.want)
+		}
+	}
+}

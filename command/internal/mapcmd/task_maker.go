@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/files/taskbuild"
@@ -69,6 +70,10 @@ func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 	}
 
 	t := m.template.task(in)
+	if t.UsesSlot && strings.Contains(in.Text, tasks.SlotMark) {
+		t.KeepSlotMarks(m.template.withDirAndEnv(&m.o.each, in), m.template.withDirAndEnv(&m.o.each, in.WithMaskedSlotMarks()))
+	}
+
 	if err := m.o.each.addCheckpoints(t, in); err != nil {
 		return nil, err
 	}

@@ -75,12 +75,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	t.Shell = p.lineWithoutInputs()
 	p.bashSyntax = programs.BashSyntax(&t)
 
-	sample := p.task(sampleInput(p.width, 1, 1))
-	sample.Dir = o.each.dir.Fill(sampleInput(p.width, 1, 1), asIs)
-	sample.Env = map[string]string{}
-	for name, w := range o.each.env {
-		sample.Env[name] = w.Fill(sampleInput(p.width, 1, 1), asIs)
-	}
+	sample := p.withDirAndEnv(&o.each, sampleInput(p.width, 1, 1))
 	_, p.common.UsesSlot = sample.WithSlot(1)
 
 	mayLackInput := o.array != nil || o.grouped || o.packsEach()
@@ -112,6 +107,15 @@ func (p *taskTemplate) filled(in *replacement.Input) *tasks.Task {
 		t.Argv = p.arguments(in)
 	}
 	return &t
+}
+
+// withDirAndEnv is like filled, but has the directory and the variables that depend on the input, and
+// no others.
+func (p *taskTemplate) withDirAndEnv(each *perInput, in *replacement.Input) *tasks.Task {
+	t := p.filled(in)
+	t.Dir = each.dir.Fill(in, asIs)
+	t.Env = each.variablesOf(in)
+	return t
 }
 
 // lineWithoutInputs returns the line of -shell with shell.Placeholder in place of each replacement string, or "".
@@ -154,7 +158,8 @@ func shellParts(line replacement.Word, in *replacement.Input) []tasks.ShellPart 
 			if i > 0 {
 				parts = append(parts, tasks.ShellPart{Text: " "})
 			}
-			parts = append(parts, tasks.ShellPart{Text: value, IsValue: value != tasks.SlotMark})
+			isSlot := value == tasks.SlotMark && p.IsSlot()
+			parts = append(parts, tasks.ShellPart{Text: value, IsValue: !isSlot})
 		}
 	}
 	return parts

@@ -33,6 +33,24 @@ func InputOf(values []string, seq int) *Input {
 	return in
 }
 
+// slotMark is tasks.SlotMark, which a worker replaces.
+const slotMark = "{%}"
+
+// WithMaskedSlotMarks returns a copy of in whose values have other text of the same length in place
+// of each {%}. It is for tasks.Task.KeepSlotMarks.
+func (in *Input) WithMaskedSlotMarks() *Input {
+	mask := func(value string) string { return strings.ReplaceAll(value, slotMark, "{=}") }
+
+	masked := *in
+	masked.Text = mask(in.Text)
+	masked.Values = mapValues(in.Values, mask)
+	masked.Columns = nil
+	for _, column := range in.Columns {
+		masked.Columns = append(masked.Columns, mapValues(column, mask))
+	}
+	return &masked
+}
+
 // Word is a parsed word of a command, made of literal text and replacement strings.
 type Word []Part
 
@@ -42,6 +60,9 @@ type Part struct {
 	Text string
 	Of   func(in *Input) []string
 }
+
+// IsSlot reports whether p is the replacement string {%}.
+func (p Part) IsSlot() bool { return p.Of != nil && slices.Equal(p.Of(&Input{}), []string{slotMark}) }
 
 // HasReplacement reports whether the word has a replacement string.
 func (w Word) HasReplacement() bool {
@@ -232,7 +253,7 @@ func (r *Parser) parseAt(s string) (of func(*Input) []string, length int) {
 // It returns nil if text isn't a replacement string.
 func (r *Parser) valuesFor(text string) func(*Input) []string {
 	if text == "%" { // left as it is for the worker, which knows the slot number
-		return func(*Input) []string { return []string{"{%}"} }
+		return func(*Input) []string { return []string{slotMark} }
 	}
 	if text == "#" {
 		return func(in *Input) []string { return []string{strconv.Itoa(in.Seq)} }
