@@ -51,6 +51,10 @@ type rawFlag struct {
 // replacement strings are known only once all flags are parsed and, for columns, once the sources
 // are open.
 func (o *mapOptions) readRaw() error {
+	if err := o.checkPlaceholders(); err != nil {
+		return err
+	}
+
 	raw := o.raw
 	o.raw = nil
 	o.findFileWords(raw)
