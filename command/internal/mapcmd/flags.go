@@ -188,7 +188,7 @@ func (o *mapOptions) checkTask() error {
 	kind, err := o.KindOf("-shell, -file, -git, -py, -node, -js or -func", "shell", "file", "git", "py", "node", "js", "func")
 	switch {
 	case errors.Is(err, jobflags.ErrNothingToRun) && slices.ContainsFunc(o.sources, func(s source) bool { return s.file != "" }):
-		return fmt.Errorf("%w; hint: run each line of a file as a command with: scagent map sh -c <FILE", err)
+		return fmt.Errorf("%w; hint: run each line of a file as a command with: scagent map bash -c <FILE", err)
 	case err != nil || kind == "" || kind == "-git" || kind == "-file":
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:

@@ -179,7 +179,7 @@ func TestArrayInputs(t *testing.T) {
 
 func TestMapUsageErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"", "nothing to run: expected a command, -shell, -file, -git, -py, -node, -js or -func; hint: run each line of a file as a command with: scagent map sh -c <FILE"},
+		{"", "nothing to run: expected a command, -shell, -file, -git, -py, -node, -js or -func; hint: run each line of a file as a command with: scagent map bash -c <FILE"},
 		{"::: a", "nothing to run: expected a command, -shell, -file, -git, -py, -node, -js or -func"},
 		{"-all x", "-all works only with submit, because map runs each input on one worker"},
 		{"-detach -joblog l x", "-detach can't be used with -joblog, because the job runs in the background; hint: follow the job with: scagent attach ID"},
