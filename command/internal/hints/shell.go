@@ -55,8 +55,14 @@ func aboutHostName(o *jobflags.Job) string {
 		return ""
 	}
 
+	flag, hosts := "-on", o.Target.On
+	if len(hosts) == 0 && len(o.Target.Except) > 0 { // as in "-except a b CMD"
+		flag, hosts = "-except", o.Target.Except
+	}
+
 	name := printable.Text(tasks.QuoteWord(o.Operands[0]))
-	return name + " was treated as the command; hint: if it's a host, use: -on " + name
+	list := printable.Text(tasks.QuoteWord(strings.Join(slices.Concat(hosts, o.Operands[:1]), ",")))
+	return name + " was treated as the command; hint: if it's a host, use: " + flag + " " + list
 }
 
 const assignment = `^[A-Za-z_]\w*=`

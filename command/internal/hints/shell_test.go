@@ -45,3 +45,19 @@ func TestHostOrFlagInThePlaceOfSSHGetsAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestHostAfterListOfHostsIsAddedToThatList(t *testing.T) {
+	for want, target := range map[string]tasks.Target{
+		"use: -except a,some-host": {All: true, Except: []string{"a"}},
+		"use: -on a,some-host":     tasks.On("a"),
+	} {
+		job := &jobflags.Job{}
+		job.Operands = []string{"some-host", "go", "version"}
+		job.Target = target
+
+		got := ForCommandLine(job, &api.TaskStatus{Kind: tasks.Command, Reason: tasks.NotFound, Cause: &tasks.Cause{Program: "some-host"}})
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("the advice is %q, want %q", got, want)
+		}
+	}
+}
