@@ -45,3 +45,16 @@ func TestOutputThatIsLeftOutFailsTheTask(t *testing.T) {
 		}
 	}
 }
+
+func TestOutputsAreNotSearchedBelowTheDepthLimit(t *testing.T) {
+	a := attempt(&tasks.Task{Outputs: []string{"d"}, PackOutputs: true}, nil)
+	cfg := &workdir.Config{Root: filepath.Join(t.TempDir(), "work")}
+	out := workdir.Run(t.Context(), cfg, a, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
+		makeFiles(t, d.Path(), strings.Repeat("d/", 2*tasks.MaxNameParts)+"result")
+		return tasks.Outcome{}
+	})
+
+	if n := strings.Count(out.Text, "directories deep"); out.Code != tasks.Failed || n != 1 {
+		t.Errorf("%v %q, want a failure that reports only the first directory that is too deep", out.Code, out.Text)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -112,6 +113,9 @@ func (c *collector) add(name string, mode fs.FileMode) error {
 	if err == nil {
 		if err := c.addItem(item{name: name, mode: st.Mode(), time: st.ModTime()}); err != nil {
 			return err
+		}
+		if strings.Count(name, "/") >= tasks.MaxNameParts { // addItem has noted it, and would reject all that is below
+			return nil
 		}
 		entries, err = c.list(name)
 	}
