@@ -13,7 +13,12 @@ import (
 // maxBlockBytes limits the size of a block, which is held in memory until it has been uploaded.
 const maxBlockBytes = 1 << 30
 
+// maxLineBytes limits the length of a line, unless -block is larger. Without it, an input that has no
+// newlines would fill a whole block's memory before it is rejected.
+const maxLineBytes = 256 << 20
+
 var (
+	errLongLine   = errors.New("a line is longer than 256MiB; hint: if the input really consists of lines, add -block 1G")
 	errLargeBlock = errors.New("a block would be larger than 1GiB; hint: use shorter lines, or a smaller -N")
 	newline       = []byte("\n")
 )
@@ -104,16 +109,22 @@ func (r *blockReader) readBlock() (err error) {
 
 // readLines adds n lines to pending, or the rest of the stream.
 func (r *blockReader) readLines(n int) error {
+	lineBytes := 0
 	for n > 0 && !r.ended {
 		part, err := r.from.ReadSlice('\n')
+		lineBytes += len(part)
 		if r.pending.size+len(part) > maxBlockBytes {
 			return errLargeBlock
+		}
+		if lineBytes > max(maxLineBytes, r.blockBytes) {
+			return errLongLine
 		}
 		r.pending.write(part)
 
 		switch err {
 		case nil:
 			n--
+			lineBytes = 0
 		case io.EOF:
 			r.ended = true
 		case bufio.ErrBufferFull: // the line continues
@@ -138,6 +149,8 @@ func (r *blockReader) fill() error {
 			return nil
 		case r.blockBytes == maxBlockBytes:
 			return errLargeBlock
+		case r.blockBytes >= maxLineBytes:
+			return errLongLine
 		default:
 			r.blockBytes = min(maxBlockBytes, int(math.Ceil(1.3*float64(r.blockBytes)))+1)
 		}

@@ -106,7 +106,7 @@ type endlessLine struct{}
 
 func (endlessLine) Read(p []byte) (int, error) { return len(p), nil }
 
-func TestEndlessLineIsRefusedWithTheMemoryOfOneBlock(t *testing.T) {
+func TestEndlessLineIsRefusedAtTheLimitForLines(t *testing.T) {
 	for _, options := range []pipeOptions{{blockBytes: 1 << 20}, {lines: 1}}[:suite.Amount(1, 2)] {
 		var before, after runtime.MemStats
 		runtime.GC()
@@ -116,8 +116,8 @@ func TestEndlessLineIsRefusedWithTheMemoryOfOneBlock(t *testing.T) {
 		err := r.readBlock()
 
 		runtime.ReadMemStats(&after)
-		if allocated := after.TotalAlloc - before.TotalAlloc; err != errLargeBlock || allocated > maxBlockBytes*11/10 {
-			t.Fatalf("%+v: readBlock = %v after allocating %d MiB, want a refusal after 1 GiB", options, err, allocated>>20)
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != errLongLine || allocated > maxLineBytes*14/10 {
+			t.Fatalf("%+v: readBlock = %v after allocating %d MiB, want a refusal after about 256 MiB", options, err, allocated>>20)
 		}
 	}
 }
