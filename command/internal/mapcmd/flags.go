@@ -90,7 +90,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 		a, err := parseArray(s)
 		o.array = &a
 		return err
-	}), "array", "`A-B[:STEP]`: use the numbers from A to B as inputs. Each task gets its number in SCAGENT_INDEX; the number is not appended to the command. With -detach, a range or a combination of several lists is limited to 10,000,000 tasks")
+	}), "array", "`A-B[:STEP]`: use the numbers from A to B as inputs. Each task gets its number in SCAGENT_INDEX; the number is not appended to the command. With -detach, a range, a list or a combination of lists is limited to 10,000,000 tasks")
 	o.shape.define(f)
 	o.pipe.define(f)
 

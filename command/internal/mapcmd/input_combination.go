@@ -113,7 +113,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 	}
 
 	if t.o.Halt.Percent > 0 && l.size < 0 {
-		if err := l.readAll(); err != nil {
+		if err := t.readWholeList(l); err != nil {
 			return err
 		}
 	}
@@ -201,7 +201,17 @@ func (t *inputTable) read(yield func(replacement.Input, error) bool) {
 		full = replacement.Input{}
 		rows = 0
 		seq = seq + 1
-		return yield(done, nil)
+		if !yield(done, nil) {
+			return false
+		}
+
+		if seq == longListTasks {
+			if err := t.checkRestOfList(); err != nil {
+				yield(replacement.Input{}, err)
+				return false
+			}
+		}
+		return true
 	}
 
 	_, err := t.combine(t.groups, make([][]string, 0, len(t.lists)), func(row [][]string) bool {

@@ -1,9 +1,12 @@
 package mapcmd
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
-// maxDetachedTasks is the most tasks that -array or a combination of lists may produce for a
-// detached job. The agent stores all of them, at about 200 bytes each, before the first one starts.
+// maxDetachedTasks is the most tasks that a detached job may have.
+// The agent stores all of them, at about 200 bytes each, before the first one starts.
 // A foreground job may have more tasks, but its list is then not stored.
 const maxDetachedTasks = 10_000_000
 
@@ -14,7 +17,7 @@ func (t *inputTable) checkDetachedSize() error {
 		return nil
 	}
 
-	maxRows := int64(maxDetachedTasks) * int64(max(1, t.o.perTask))
+	maxRows := t.maxDetachedRows()
 	rows := int64(1)
 	tooMany := false
 	for _, group := range t.groups {
@@ -38,6 +41,58 @@ func (t *inputTable) checkDetachedSize() error {
 	if isProduct {
 		subject = "combining the lists produces"
 	}
+	return t.tooManyTasks(subject)
+}
+
+// maxDetachedRows returns how many rows make maxDetachedTasks tasks.
+func (t *inputTable) maxDetachedRows() int64 {
+	return int64(maxDetachedTasks) * int64(max(1, t.o.perTask))
+}
+
+// longListTasks is the number of tasks after which the rest of a detached job's list is counted.
+// Until then, tasks are sent as their inputs arrive. It exceeds all other reading ahead.
+const longListTasks = 10_000
+
+// checkRestOfList rejects a detached job's list if it has more than maxDetachedTasks tasks. Reading the
+// list is much faster than sending its tasks. It must be called after exactly longListTasks tasks.
+func (t *inputTable) checkRestOfList() error {
+	hasKnownSize := slices.ContainsFunc(t.lists, func(l *valueList) bool { return l.size >= 0 })
+	if !t.o.Detach || len(t.groups) > 1 || hasKnownSize {
+		return nil
+	}
+
+	for _, l := range t.lists {
+		l.kept.Close() // these values have been used
+		l.again = l.kept.Reader()
+	}
+
+	left := t.maxDetachedRows() - longListTasks*int64(max(1, t.o.perTask))
+	rows, err := countRows(t.lists, left+1)
+	if rows > left {
+		return t.tooManyTasks("the list produces")
+	}
+
+	for _, l := range t.lists {
+		l.again = l.kept.Reader()
+	}
+	return err
+}
+
+// readWholeList keeps and counts all values of l, unless they are too many for a detached job.
+func (t *inputTable) readWholeList(l *valueList) error {
+	if t.o.Detach {
+		tooMany, err := l.readAhead(t.maxDetachedRows() + 1)
+		if tooMany {
+			return t.tooManyTasks("the list produces")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return l.readAll()
+}
+
+func (t *inputTable) tooManyTasks(subject string) error {
 	return fmt.Errorf("%s more than %d tasks, which is the limit with %s; hint: split the inputs into several jobs, or give each task more work",
 		subject, maxDetachedTasks, t.o.LastingFlag())
 }
