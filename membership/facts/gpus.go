@@ -30,6 +30,7 @@ type GPUs struct {
 	inherited         map[string]string // the variables in Selectors that are set for this process
 	spare             []GPU             // offered only after Resize, because they may belong to other Slurm jobs
 	hasNVIDIA, hasAMD bool              // the host has GPUs from this vendor, whether or not they are offered
+	numberedByBus     bool              // NVIDIA's GPUs are selected by our own numbers, which are in bus order
 }
 
 // FindGPUs finds the GPUs that the NVIDIA and AMD drivers describe in root, which is the root of
@@ -45,6 +46,15 @@ func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 	amd := amdGPUs(root)
 	s.hasNVIDIA = len(nvidia) > 0
 	s.hasAMD = len(amd) > 0
+
+	// A task's list must not mix UUIDs and numbers. If a list is inherited, its entries are used.
+	_, hasList := s.inherited[CUDADevices]
+	if !hasList && len(nvidia) > 1 && lacksUUID(nvidia) {
+		s.numberedByBus = true
+		for i := range nvidia {
+			nvidia[i].Value = nvidia[i].card
+		}
+	}
 
 	var cards, builtIn []GPU
 	for _, g := range slices.Concat(s.visibleNVIDIA(nvidia), s.visibleAMD(amd)) {

@@ -207,6 +207,8 @@ func TestProgramSeesExactlyItsGPUs(t *testing.T) {
 		want    string
 	}{
 		{"NVIDIA", threeNVIDIA, "", []int{0, 2}, "CUDA=GPU-aa,GPU-cc"},
+		{"one UUID is unknown", threeNVIDIA.with(nvidia("GPU-????", 1, "No")), "ORDER=FASTEST_FIRST", []int{0, 1}, "CUDA=0,1 ORDER=PCI_BUS_ID"},
+		{"inherited UUIDs stay", threeNVIDIA.with(nvidia("GPU-????", 1, "No")), "CUDA=GPU-cc", []int{0}, "CUDA=GPU-cc"},
 		{"numbers keep their meaning", threeNVIDIA, "CUDA=1,2 ORDER=PCI_BUS_ID", []int{1}, "CUDA=2 ORDER=PCI_BUS_ID"},
 		{"AMD gets no second list", threeAMD, "CUDA=1,2", []int{1}, "ROCR=2"},
 		{"NVIDIA beside AMD", both, "", []int{0}, "CUDA=GPU-aa ROCR="},

@@ -189,7 +189,8 @@ func (s *GPUs) candidates(g *GPU, listed []smiCard) []smiCard {
 
 	// By default CUDA numbers the fastest card first, so among different models a number can mean any card.
 	isMixed := slices.ContainsFunc(listed, func(c smiCard) bool { return c.model != listed[0].model })
-	if isNumbered && isMixed && s.inherited[cudaOrder] != "PCI_BUS_ID" {
+	isInBusOrder := s.numberedByBus || s.inherited[cudaOrder] == busOrder
+	if isNumbered && isMixed && !isInBusOrder {
 		return listed
 	}
 	return listed[at : at+1]

@@ -21,6 +21,7 @@ const (
 
 	// cudaOrder determines what the numbers in CUDADevices mean.
 	cudaOrder = "CUDA_DEVICE_ORDER"
+	busOrder  = "PCI_BUS_ID" // its value for the order in which the driver describes the cards
 )
 
 // Selectors lists the environment variables from which FindGPUs reads the selection of GPUs.
@@ -124,8 +125,12 @@ func gpuNamed(all []GPU, entry string) (g GPU, ok bool) {
 
 	// The entry may name a part of a GPU, or a GPU whose UUID is not known here.
 	isPart := strings.HasPrefix(entry, "MIG-") && all[0].Variable == CUDADevices
-	uuidsMissing := slices.ContainsFunc(all, func(g GPU) bool { return isNumber(g.Value) })
-	return GPU{Variable: all[0].Variable}, isPart || uuidsMissing
+	return GPU{Variable: all[0].Variable}, isPart || lacksUUID(all)
+}
+
+// lacksUUID reports whether one of the GPUs is known only by its number.
+func lacksUUID(gpus []GPU) bool {
+	return slices.ContainsFunc(gpus, func(g GPU) bool { return isNumber(g.Value) })
 }
 
 // entriesOf splits a comma-separated list of GPUs, and drops duplicates. Like the vendors'
@@ -179,6 +184,9 @@ func (s *GPUs) EnvOf(numbers []int) map[string]string {
 	}
 	if order, isSet := s.inherited[cudaOrder]; isSet {
 		env[cudaOrder] = order
+	}
+	if s.numberedByBus {
+		env[cudaOrder] = busOrder
 	}
 
 	// Without its own list, HIP would apply NVIDIA's list to the AMD GPUs.
