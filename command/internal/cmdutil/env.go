@@ -58,13 +58,21 @@ type Env struct {
 
 	SystemDirs []string // overrides the system directories of -image mine unless nil
 
-	waitedFor string // the message last passed to RecordWait
+	waitedFor       string // the message last passed to RecordWait
+	showsRawEscapes bool   // the terminal can't interpret escape sequences
 }
 
 // NewEnv returns the Env of this process.
 func NewEnv() *Env {
 	isTerminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 	width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0 after an error
+
+	showsRawEscapes := false
+	for _, f := range []*os.File{os.Stdout, os.Stderr} {
+		if isTerminal(f) {
+			showsRawEscapes = !enableEscapes(f) || showsRawEscapes
+		}
+	}
 
 	return &Env{
 		Stdin:       os.Stdin,
@@ -79,13 +87,17 @@ func NewEnv() *Env {
 		HangsUp:     hangsUp,
 		Keyboard:    keyboard,
 		Exit:        os.Exit,
+
+		showsRawEscapes: showsRawEscapes,
 	}
 }
 
 // Color reports whether colors and other escape sequences may be written to standard output.
 func (e *Env) Color() bool { return e.Terminal && e.allowsColor() }
 
-func (e *Env) allowsColor() bool { return e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb" }
+func (e *Env) allowsColor() bool {
+	return !e.showsRawEscapes && e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb"
+}
 
 // CacheDir returns scagent's directory in the user's cache, or "" if the environment doesn't say where that is.
 func (e *Env) CacheDir() string {

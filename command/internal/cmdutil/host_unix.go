@@ -57,3 +57,6 @@ func keyboard() io.ReadCloser {
 	})
 	return f
 }
+
+// enableEscapes returns true, because a terminal always interprets escape sequences.
+func enableEscapes(*os.File) bool { return true }

@@ -3,6 +3,8 @@ package cmdutil
 import (
 	"io"
 	"os"
+
+	"golang.org/x/sys/windows"
 )
 
 // hangsUp returns false, because a closed console causes SIGTERM instead.
@@ -15,4 +17,16 @@ func keyboard() io.ReadCloser {
 		return nil
 	}
 	return f
+}
+
+// enableEscapes makes a console interpret escape sequences, and reports whether it does. That fails
+// before Windows 10, and in the console's legacy mode.
+func enableEscapes(console *os.File) bool {
+	handle := windows.Handle(console.Fd())
+
+	var mode uint32
+	if err := windows.GetConsoleMode(handle, &mode); err != nil {
+		return false
+	}
+	return windows.SetConsoleMode(handle, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
 }

@@ -86,7 +86,6 @@ func (c *Console) MakeRaw() (err error) {
 	if c.saved, err = term.MakeRaw(int(c.in.Fd())); err != nil {
 		return fmt.Errorf("set the mode of the terminal: %w", err)
 	}
-	enableEscapes(c.out)
 	return nil
 }
 

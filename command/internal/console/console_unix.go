@@ -25,9 +25,6 @@ func watchSize(check func()) (stop func()) {
 	}
 }
 
-// enableEscapes does nothing: a terminal always interprets escape sequences.
-func enableEscapes(*os.File) {}
-
 // IsInBackground reports whether another process group owns the terminal on standard input. The
 // kernel would then stop this process as soon as it used that terminal.
 func IsInBackground(e *cmdutil.Env) bool {

@@ -2,12 +2,7 @@ package console
 
 import (
 	"context"
-	"os"
 	"time"
-
-	"github.com/scagent/scagent/command/internal/cmdutil"
-
-	"golang.org/x/sys/windows"
 
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
@@ -26,16 +21,6 @@ func watchSize(check func()) (stop func()) {
 			}
 		}
 	})
-}
-
-// enableEscapes makes a console interpret escape sequences.
-func enableEscapes(out *os.File) {
-	handle := windows.Handle(out.Fd())
-
-	var mode uint32
-	if err := windows.GetConsoleMode(handle, &mode); err == nil {
-		windows.SetConsoleMode(handle, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) // fails on old versions of Windows
-	}
 }
 
 // IsInBackground reports false, because a console on Windows has no background.
