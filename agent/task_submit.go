@@ -114,8 +114,8 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 // result. Nothing is stored. If ctx ends first, the task is cancelled, and the error is a
 // *tasks.RunError. Use Result.Err to find out whether the task succeeded.
 //
-// The target should select a single worker, so set Target.N to 1 with Where. Otherwise t runs on
-// all selected workers, and Call returns the first result.
+// A target with Where selects any one matching worker. If the target asks for several workers, as
+// All does, t runs on each of them, and Call returns the first result.
 //
 // To call a Go function, tasks.Func.Call is more convenient.
 func (q *queue) Call(ctx context.Context, t tasks.Task, target tasks.Target) (res tasks.Result, err error) {
@@ -145,7 +145,7 @@ func (q *queue) call(ctx context.Context, t *tasks.Task, target *tasks.Target, o
 	}()
 
 	s.Task = *t
-	s.Target = *target
+	s.Target = target.ForCall()
 	s.Options = *o
 	done, err := q.prepare(ctx, s)
 	switch {

@@ -123,9 +123,7 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 		return zero, err
 	}
 
-	if target.Where != "" && target.N == 0 && len(target.On) == 0 {
-		target.N = 1 // any one of the matching workers
-	}
+	target = target.ForCall()
 	if target.Several() {
 		return zero, fmt.Errorf("%w: Call runs on only one worker; hint: submit f.Task(in) to use several", ErrBadTarget)
 	}
@@ -145,6 +143,15 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 	}
 
 	return f.Result(&res)
+}
+
+// ForCall is for scagent's own use. It returns t as a call treats it: Where without a number selects
+// any one of the matching workers.
+func (t Target) ForCall() Target {
+	if t.Where != "" && t.N == 0 && t.Percent == 0 && len(t.On) == 0 {
+		t.N = 1
+	}
+	return t
 }
 
 // errNoAgent is returned if Call or Enqueue is given a nil agent.

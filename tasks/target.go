@@ -56,8 +56,8 @@ func All() Target { return Target{All: true} }
 func On(names ...string) Target { return Target{On: names} }
 
 // Where returns a Target for the workers that match an expression, such as `data.gpu == "a100"`
-// (see package tasks/query). Func.Call and Func.Enqueue use any one of them, whereas a Submission
-// runs the task on each.
+// (see package tasks/query). Calls and Func.Enqueue use any one of them, whereas a Submission runs
+// the task on each.
 func Where(expr string) Target { return Target{Where: expr} }
 
 // Several reports whether t can select more than one worker. This depends only on t, not on how

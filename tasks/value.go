@@ -13,7 +13,7 @@ import (
 // The arguments and results of Go functions are encoded in msgpack. value_plan.go decides how the
 // values of a type are encoded. This file encodes and decodes them, with value_extension.go for
 // types that encode themselves and value_structmaps.go for maps of structs. value_unencodable.go
-// finds the field that cannot be encoded.
+// finds the field that cannot be encoded, and value_zones.go keeps the UTC offsets of times.
 
 // format encodes and decodes values in msgpack. It reuses encoders and decoders, because making one
 // costs more than using it for a small value.
@@ -39,7 +39,7 @@ var (
 
 func newHandle(mapType reflect.Type) *codec.MsgpackHandle {
 	h := &codec.MsgpackHandle{WriteExt: true}
-	h.RawToString = true
+	h.RawToString = mapType == textKeys // PackedJSON has to tell bytes from strings
 	h.MapType = mapType
 	return h
 }
@@ -74,10 +74,23 @@ const (
 //   - Types with MarshalBinary, MarshalJSON or MarshalText, and protobuf messages, can encode
 //     themselves.
 //   - Unexported fields are left out, as in encoding/json.
-//   - NaN and []byte survive the round trip, but a time.Time is converted to UTC.
+//   - NaN and []byte survive the round trip, and a time.Time keeps its UTC offset.
 //
 // If part of v can't be encoded, the error says which field it is.
 func Pack(v any) ([]byte, error) {
+	b, err := PackUTC(v)
+	if err != nil || v == nil {
+		return b, err
+	}
+
+	if p := planOf(reflect.TypeOf(v)); p.times {
+		return appendZones(b, v, p)
+	}
+	return b, nil
+}
+
+// PackUTC is for scagent's own use. It is like Pack, but converts times to UTC, as in stored records.
+func PackUTC(v any) ([]byte, error) {
 	if v == nil {
 		return plain.pack(v)
 	}
@@ -106,7 +119,7 @@ func Pack(v any) ([]byte, error) {
 func Unpack(b []byte, v any) error {
 	err := unpack(b, v)
 	if err == nil {
-		return nil
+		return restoreZones(b, v)
 	}
 
 	if t := reflect.TypeOf(v); t != nil && t.Kind() == reflect.Pointer {
@@ -205,12 +218,15 @@ func (f *format) unpack(b []byte, v any) error {
 	return nil
 }
 
-// PackedJSON converts the result of Pack to JSON. Protobuf messages become base64 strings. Byte
-// slices become plain strings, in which invalid UTF-8 is replaced, so use Unpack for binary data.
+// PackedJSON converts the result of Pack to JSON. Byte slices, protobuf messages and the results
+// of MarshalBinary become base64 strings.
 // It returns an error if b isn't valid msgpack, or has a value that JSON can't represent.
 func PackedJSON(b []byte) (json.RawMessage, error) {
 	var v any
 	if err := toAnyKeys.unpack(b, &v); err != nil {
+		return nil, err
+	}
+	if err := restoreZones(b, &v); err != nil {
 		return nil, err
 	}
 	return encodeJSON(forJSON(v))

@@ -71,10 +71,13 @@ func pointerTo(v reflect.Value) any {
 	if v.CanAddr() {
 		return v.Addr().Interface()
 	}
+	return addressableCopy(v).Addr().Interface()
+}
 
-	p := reflect.New(v.Type())
-	p.Elem().Set(v)
-	return p.Interface()
+func addressableCopy(v reflect.Value) reflect.Value {
+	c := reflect.New(v.Type()).Elem()
+	c.Set(v)
+	return c
 }
 
 // recovered calls f and returns its error. It converts a panic to an error that begins with doing
@@ -89,7 +92,7 @@ func recovered(doing string, t reflect.Type, f func() error) (err error) {
 }
 
 // forJSON converts a decoded msgpack value so that encoding/json can encode it. It unwraps
-// extensions, and turns map keys into strings. Protobuf messages become base64.
+// extensions, and turns map keys into strings. encoding/json then turns bytes into base64.
 func forJSON(v any) any {
 	switch v := v.(type) {
 	case map[any]any:

@@ -3,7 +3,9 @@ package tasks
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +26,22 @@ type plan struct {
 	// type itself is a struct, fields then maps its encoded field names to their indexes.
 	structMaps bool
 	fields     map[string][]int
+	// renamed is true if a field has different names for go-msgpack and encoding/json. All fields
+	// are then encoded under their names for JSON.
+	renamed bool
+	// times is true if values may contain timestamps. If the type itself is a struct, namedFields
+	// and jsonFields then list its fields, for use in a value without and with renamed.
+	times                   bool
+	namedFields, jsonFields []namedField
 }
+
+// namedField is a field of a struct, with its encoded name.
+type namedField struct {
+	name  string
+	index []int
+}
+
+var timeType = reflect.TypeFor[time.Time]()
 
 // plans caches the result of planOf, as a *plan for each reflect.Type.
 var plans sync.Map
@@ -35,12 +52,16 @@ func planOf(t reflect.Type) *plan {
 	}
 
 	p := &plan{format: plain}
-	pl := planner{plan: p, seen: map[reflect.Type]bool{}, own: map[reflect.Type]*extension{}}
+	pl := planner{plan: p, seen: map[reflect.Type]bool{}, open: map[reflect.Type]bool{}, own: map[reflect.Type]*extension{}}
 	pl.visit(t)
 
 	p.empty = t.Kind() == reflect.Struct && t.NumField() == 0 && extensionOf(t) == nil
 	if p.structMaps && t.Kind() == reflect.Struct {
 		p.fields = fieldsOf(t, pl.renamed)
+	}
+	if p.times && t.Kind() == reflect.Struct {
+		p.namedFields = sortedFields(t, false)
+		p.jsonFields = sortedFields(t, true)
 	}
 
 	if len(pl.own) > 0 || pl.renamed {
@@ -67,16 +88,24 @@ func planOf(t reflect.Type) *plan {
 // planner builds the plan for a type by visiting all types that its values can contain.
 type planner struct {
 	*plan
-	seen    map[reflect.Type]bool
-	own     map[reflect.Type]*extension // the types that need an extension
-	renamed bool                        // a field has different names for go-msgpack and encoding/json
+	seen map[reflect.Type]bool
+	open map[reflect.Type]bool       // the types whose visit hasn't ended
+	own  map[reflect.Type]*extension // the types that need an extension
 }
 
 func (pl *planner) visit(t reflect.Type) {
+	if pl.open[t] { // a value of this type may contain itself
+		pl.dynamic = true
+	}
 	if pl.seen[t] {
 		return
 	}
+
+	pl.open[t] = true
+	defer delete(pl.open, t)
+
 	pl.seen[t] = true
+	pl.times = pl.times || t == timeType || t.Kind() == reflect.Interface
 
 	if x := extensionOf(t); x != nil {
 		if x.number != 0 {
@@ -89,7 +118,7 @@ func (pl *planner) visit(t reflect.Type) {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		pl.visit(t.Elem())
 	case reflect.Map:
-		ofStructs := t.Elem().Kind() == reflect.Struct && t.Elem() != reflect.TypeFor[time.Time]()
+		ofStructs := t.Elem().Kind() == reflect.Struct && t.Elem() != timeType
 		pl.structMaps = pl.structMaps || ofStructs
 		pl.visit(t.Key())
 		pl.visit(t.Elem())
@@ -171,9 +200,7 @@ func encodedFields(t reflect.Type) iter.Seq[reflect.StructField] {
 	return func(yield func(reflect.StructField) bool) {
 		for i := range t.NumField() {
 			f := t.Field(i)
-			visible := f.IsExported() || f.Anonymous
-			excluded := f.Tag.Get("json") == "-" || f.Tag.Get("codec") == "-"
-			if !visible || excluded {
+			if !isEncoded(f) {
 				continue
 			}
 
@@ -182,6 +209,12 @@ func encodedFields(t reflect.Type) iter.Seq[reflect.StructField] {
 			}
 		}
 	}
+}
+
+func isEncoded(f reflect.StructField) bool {
+	visible := f.IsExported() || f.Anonymous
+	excluded := f.Tag.Get("json") == "-" || f.Tag.Get("codec") == "-"
+	return visible && !excluded
 }
 
 // isOpaque reports whether a struct has fields but none of them is encoded.
@@ -214,4 +247,26 @@ func fieldsOf(t reflect.Type, byJSON bool) map[string][]int {
 		}
 	}
 	return fields
+}
+
+// sortedFields is like fieldsOf, but has a fixed order, so that equal values are encoded alike. It
+// leaves out excluded fields, and the fields that they promote.
+func sortedFields(t reflect.Type, byJSON bool) (list []namedField) {
+	fields := fieldsOf(t, byJSON)
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if index := fields[name]; isEncodedPath(t, index) {
+			list = append(list, namedField{name, index})
+		}
+	}
+	return list
+}
+
+// isEncodedPath reports whether a field of t and all embedded structs on the way to it are encoded.
+func isEncodedPath(t reflect.Type, index []int) bool {
+	for n := range index {
+		if !isEncoded(t.FieldByIndex(index[:n+1])) {
+			return false
+		}
+	}
+	return true
 }

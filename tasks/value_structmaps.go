@@ -10,6 +10,9 @@ import (
 
 var rawType = reflect.TypeFor[codec.Raw]()
 
+// maxStructMapDepth bounds the depth of decodeValue, which reads its input again at each level.
+const maxStructMapDepth = 1000
+
 var errNested = errors.New("decode: the values are nested too deeply")
 
 // unpackStructMaps decodes b into v, a pointer to a type whose plan has structMaps set.
@@ -38,7 +41,7 @@ func (f *format) decodeValue(b []byte, v reflect.Value, depth int) error {
 		return nil
 	case !planOf(t).structMaps:
 		return f.unpack(b, v.Addr().Interface())
-	case depth > maxInspected:
+	case depth > maxStructMapDepth:
 		return errNested
 	}
 

@@ -37,14 +37,18 @@ type inspection struct {
 	depth       int
 }
 
-// maxInspected bounds the depth of an inspection, because a value may contain itself.
-const maxInspected = 1000
+// maxValueDepth bounds the depth of a value, in which pointers and interfaces count as levels. It is
+// well above what go-msgpack can decode.
+const maxValueDepth = 10_000
+
+// endless is the obstacle for a value that exceeds maxValueDepth. It has no path.
+var endless = &obstacle{why: "contains itself, or is nested too deeply; hint: leave out the field that points back with the tag `json:\"-\"`"}
 
 func (in inspection) find(v reflect.Value) *obstacle {
 	t := v.Type()
 	in.depth++
-	if in.depth > maxInspected {
-		return nil
+	if in.depth > maxValueDepth {
+		return endless
 	}
 
 	// For most types, the plan alone shows that all values can be encoded.
@@ -135,7 +139,9 @@ func (in inspection) find(v reflect.Value) *obstacle {
 
 // below adds the field or index that contains o to its path.
 func (o *obstacle) below(field string) *obstacle {
-	o.path = field + o.path
+	if o != endless {
+		o.path = field + o.path
+	}
 	return o
 }
 

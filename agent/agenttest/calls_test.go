@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,6 +96,42 @@ func TestIdleBatchContinuesAfterManyOtherTargets(t *testing.T) {
 		defer cancel()
 		if _, err := b.Wait(ctx); err != nil {
 			t.Fatal(err)
+		}
+	})
+}
+
+func TestCallWithWhereRunsOnOneWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var runs atomic.Int32
+		slow := tasks.NewFunc("slow", func(_ context.Context, n int) (int, error) {
+			runs.Add(1)
+			time.Sleep(time.Second)
+			return n, nil
+		})
+
+		c := agenttest.New(t, 3, func(_ int, a *agent.Agent) {
+			if err := a.Handle(slow); err != nil {
+				t.Fatal(err)
+			}
+		})
+		c.WaitMembers(t)
+
+		task, _ := slow.Task(1)
+		res, err := c.Agent(1).Call(t.Context(), task, tasks.Where("slots > 0"))
+		if err != nil || res.Err() != nil || runs.Load() != 1 {
+			t.Errorf("Call = %v, %v after %d runs, want one run", res.Err(), err, runs.Load())
+		}
+	})
+}
+
+func TestCallKeepsTheOffsetOfTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nextDay := tasks.NewFunc("next", func(_ context.Context, at time.Time) (time.Time, error) { return at.AddDate(0, 0, 1), nil })
+		a, _ := startCaller(t, nextDay)
+
+		got, err := nextDay.Call(t.Context(), a, tasks.Any(), time.Date(2027, 1, 1, 0, 0, 0, 0, time.FixedZone("CET", 3600)))
+		if want := "2027-01-02T00:00:00+01:00"; err != nil || got.Format(time.RFC3339) != want {
+			t.Errorf("Call = %v, %v; want %s", got, err, want)
 		}
 	})
 }

@@ -75,7 +75,7 @@ func (c *checkpoints) record() {
 		return
 	}
 
-	packed, _ := tasks.Pack(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest, parts}) // plain fields cannot fail
+	packed, _ := tasks.PackUTC(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest, parts}) // plain fields cannot fail
 	value := append([]byte{outcomeVersion}, packed...)
 	w.cfg.Journal.Try(c.logUnrecorded, journal.Record{Kind: kindCheckpoint, ID: checkpointRecordID(a.key), Value: value})
 	c.recorded = newest.Blob

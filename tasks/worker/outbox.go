@@ -277,7 +277,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 }
 
 func (rec *outcomeRecord) encode() []byte {
-	b, err := tasks.Pack(rec)
+	b, err := tasks.PackUTC(rec)
 	if err != nil {
 		panic(fmt.Sprintf("worker: %v", err)) // impossible for plain fields
 	}

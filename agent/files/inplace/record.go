@@ -66,7 +66,7 @@ func writeRecord(stage string, c *Changes) error {
 		c.addChecksums(stage)
 	}
 
-	packed, err := tasks.Pack(c)
+	packed, err := tasks.PackUTC(c)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 // Store writes v to file with a checksum, and does nothing if file is "". The file is only a cache,
 // so errors are ignored.
 func Store(file string, v any) {
-	b, err := tasks.Pack(v)
+	b, err := tasks.PackUTC(v)
 	if err != nil || file == "" {
 		return
 	}

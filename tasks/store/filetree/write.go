@@ -115,7 +115,7 @@ func (w *Writer) headWith(h *head, input *Former) error {
 		encoded = &longHead{head: *h, InputMode: uint32(input.Mode), InputSize: input.Size, InputSum: input.Sum, HasInput: true}
 	}
 
-	b, err := tasks.Pack(encoded)
+	b, err := tasks.PackUTC(encoded)
 	if err != nil {
 		return err
 	}

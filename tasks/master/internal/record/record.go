@@ -127,7 +127,7 @@ var ErrFormat = errors.New("not a record of this version of scagent")
 func Encode(v any) []byte { return encodeVersion(Version, v) }
 
 func encodeVersion(version byte, v any) []byte {
-	b, err := tasks.Pack(v)
+	b, err := tasks.PackUTC(v)
 	if err != nil {
 		panic(fmt.Sprintf("master: %v", err)) // cannot happen with these structs
 	}
