@@ -17,7 +17,7 @@ from typing import IO, Any, Callable
 
 import cloudpickle
 
-from . import _hostbound, _state
+from . import _hostbound, _memmaps, _state
 from ._culprit import explain
 from ._dask_worker import checked_store, is_store
 from ._files import read_buffers
@@ -257,12 +257,6 @@ def name_of(function: Any) -> str:
     return name
 
 
-def _is_shared_memmap(value: Any) -> bool:
-    if type(value).__name__ != "memmap":
-        return False
-    return getattr(value, "mode", "") in ("r+", "w+") and value.flags.writeable
-
-
 def _is_random_generator(cls: type) -> bool:
     if issubclass(cls, random.Random):
         return True
@@ -320,13 +314,8 @@ class _Pickler(BasePickler):
         if script and (named := reduce_by_name(obj, script)):
             return named
 
-        if _is_shared_memmap(obj):
-            self._codec.notices.once(
-                "memmap",
-                f"writes to the memmap {obj.filename} will be lost, because "
-                "calls get a copy of it"
-                '; hint: return the values instead, or open it with mode="r"',
-            )
+        if _memmaps.writes_to_file(obj):
+            return _memmaps.reduce(obj)
 
         reduced = super().reducer_override(obj)
         if not is_by_value(reduced):

@@ -41,6 +41,7 @@ from ._chunk_variables import INDEX, TASK_ID
 from ._hostbound import explain_missing_memory
 from ._inventory import Inventory
 from ._mappings import Mappings
+from ._memmaps import explain_refused_write
 from ._records import Relay
 from ._sink import MIN_BUFFER_BYTES, Sink
 
@@ -236,6 +237,7 @@ def _retire() -> None:
 
 def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
     explain_missing_memory(error)
+    explain_refused_write(error)
     failure = _Failure(_describe(outcome, error))
     *_, trace, summary = failure
 

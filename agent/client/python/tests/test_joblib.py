@@ -97,6 +97,29 @@ class JoblibTest(Case):
             print(run(initializer=add, initargs="c")[0])
         """, "ab a\nac\n")
 
+    def test_write_to_a_memmap_is_an_error(self) -> None:
+        self.check("""
+            import numpy, unittest
+            from joblib import Parallel, delayed
+            scagent.register_joblib(local=True)
+            raises = unittest.TestCase().assertRaisesRegex
+
+            def run(f, *args):
+                return Parallel(2, "scagent")([delayed(f)(*args)])[0]
+            def fill(array):
+                array[0] = 7
+                return array.sum()
+
+            table = numpy.memmap("table.bin", shape=4, mode="w+")
+            table[:] = 1
+            for args in [table], [table[1:]], [numpy.asarray(table)]:
+                raises(ValueError, "Return the values", run, fill, *args)
+            raises(ValueError, "Return the values", run, lambda: fill(table))
+
+            private = numpy.memmap("table.bin", mode="c")
+            print(run(sum, table), run(fill, table.copy()), run(fill, private))
+        """, "4 10 10\n")
+
     def test_threads_are_limited(self) -> None:
         self.check("""
             from joblib import Parallel, delayed, parallel_backend

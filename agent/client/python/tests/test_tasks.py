@@ -46,15 +46,13 @@ class TaskTest(Case):
 
     def test_lost_writes_get_one_warning_each(self) -> None:
         output = self.output("""
-            import numpy
-            def save(name, *_): open(name, "w").close()
+            def save(name): open(name, "w").close()
 
-            table = numpy.memmap("table.bin", shape=4, mode="w+")
             with scagent.Executor(local=True) as pool:
-                list(pool.map(save, ["model.txt"] * 3, [table] * 3))
+                list(pool.map(save, ["model.txt"] * 3))
                 list(pool.options(outputs="same").map(save, ["same"] * 3))
         """)
-        for text in "save wrote model.txt", "table.bin", "returned same":
+        for text in "save wrote model.txt", "returned same":
             self.assertEqual(output.count(text), 1, output)
 
     def test_options_apply_to_their_calls_within_one_job(self) -> None:
