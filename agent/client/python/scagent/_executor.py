@@ -91,6 +91,10 @@ class Executor(Submitter):
             Their results are pickles, which can run code on this host.
     """
 
+    # Whether each call gets the script's globals afresh, as in joblib's own
+    # backend.
+    _is_like_loky = False
+
     def __init__(
         self,
         max_workers: int | None = None,
@@ -234,6 +238,7 @@ class Executor(Submitter):
             "activates": bool(interpreter),
             "expects_own_python": bool(setup and not interpreter),
             "project": bool(self._project),
+            "like_loky": self._is_like_loky,
             "detached": False,
         }
         stored = spool.store([pickle.dumps(self._settings)])

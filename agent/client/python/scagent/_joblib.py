@@ -37,6 +37,12 @@ def register(options: dict[str, Any]) -> None:
     joblib.register_parallel_backend("scagent", ScagentBackend)
 
 
+class BatchExecutor(Executor):
+    """An executor whose calls are joblib's batches."""
+
+    _is_like_loky = True
+
+
 class SharedExecutors:
     """Reuses executors across parallel loops, and replaces broken ones.
 
@@ -57,7 +63,7 @@ class SharedExecutors:
     def plain(self) -> Executor:
         with self._lock:
             if not self._plain or _is_unusable(self._plain):
-                self._plain = Executor(**self._options)
+                self._plain = BatchExecutor(**self._options)
             return self._plain
 
     def initialized_by(self, call: Call) -> Executor:
@@ -85,7 +91,7 @@ class SharedExecutors:
         args = tuple(options.pop("initargs", ()))
 
         calls = [(first, args, {}), call] if first else [call]
-        return Executor(
+        return BatchExecutor(
             initializer=run_initializers, initargs=[calls], **options
         )
 

@@ -242,6 +242,24 @@ def pinned_in(module_name: str) -> dict[str, object]:
     return {n: v for n, v in variables if (module_name, n) in _pinned}
 
 
+def expire_globals() -> None:
+    """Makes the next call unpickle its functions, classes and globals afresh.
+
+    Pinned globals stay. So do the old values of the caller's globals until
+    they are sent again, because a pinned object's methods may use them.
+    """
+    _definitions.clear()
+    _classes.clear()
+    _versions.update(dict.fromkeys(_versions, b""))
+
+    variables = vars(module("__main__"))
+    for name in list(variables):
+        key = "__main__", name
+        is_from_call = key not in _versions and key not in _pinned
+        if is_from_call and not name.startswith("__"):
+            del variables[name]
+
+
 def set_function(function: Any, state: tuple[Any, ...]) -> None:
     setter, inner_state, module_name, variables = state
     setter(function, inner_state)

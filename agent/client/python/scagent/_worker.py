@@ -91,6 +91,7 @@ class Worker:
         initializer = settings["initializer"]
         self._directory = _state.path_of("")
         self._calls_left = settings["calls"] or sys.maxsize
+        self._is_like_loky = settings["like_loky"]
         self._broken: tuple[BaseException, bool] | None = None
         self._mappings = settings["project"] and Mappings(self._directory)
         self._inventory = Inventory(settings["expects_own_python"])
@@ -205,6 +206,9 @@ class Worker:
     def _run(self, segments: tuple[Any, ...]) -> list[Any]:
         if self._broken:
             return _fail(BROKEN, *self._broken)
+
+        if self._is_like_loky:
+            _state.expire_globals()
 
         is_loaded = False
         path = self._result_path()

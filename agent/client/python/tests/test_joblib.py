@@ -97,6 +97,35 @@ class JoblibTest(Case):
             print(run(initializer=add, initargs="c")[0])
         """, "ab a\nac\n")
 
+    def test_each_batch_gets_fresh_globals(self) -> None:
+        self.check("""
+            from joblib import Parallel, delayed
+            seen, large, kept, step = [], bytearray(1 << 20), None, 1
+            class Counter:
+                calls = 0
+                def add(self, n): return n + step
+
+            def prepare():
+                global kept, counter
+                kept, counter = [], Counter()
+
+            def trial():
+                global made
+                is_new = "made" not in globals()
+                made = True
+                seen.append(1)
+                kept.append(1)
+                large[0] += 1
+                Counter.calls += 1
+                return is_new, len(seen), large[0], Counter.calls, len(kept)
+
+            scagent.register_joblib(
+                local=True, max_workers=1, initializer=prepare)
+            loop = Parallel(2, "scagent", batch_size=1)
+            print(*loop([delayed(trial)()] * 2))
+            print(*loop([delayed(lambda: counter.add(1))()]))
+        """, "(True, 1, 1, 1, 1) (True, 1, 1, 1, 2)\n2\n")
+
     def test_write_to_a_memmap_is_an_error(self) -> None:
         self.check("""
             import numpy, unittest
