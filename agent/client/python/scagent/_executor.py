@@ -59,8 +59,8 @@ class Executor(Submitter):
         initargs: the arguments of the initializer.
         max_tasks_per_child: replace each process after this many calls.
         project: a directory, or True for the current one. Each call runs in a
-            copy of it, with the environment variables that the script has set.
-            The call's changes are copied back.
+            copy of it, with the environment variables that the script has set
+            or that the code reads by name. The call's changes are copied back.
         import_main: run the script's top-level code in each process first,
             like the spawn start method. The script needs a __main__ guard.
         environment: "mine" uploads this process's installed packages, and its
@@ -301,6 +301,7 @@ class Executor(Submitter):
         settings = pickle.dumps({**self._settings, "detached": True})
         inputs = self._dispatcher.shared_inputs()
         inputs[SETTINGS] = self._dispatcher.spool.store([settings])
+        self._dispatcher.add_inherited(about)
 
         with self._codec.notices.waiting("submitting the job"):
             run = hand_over(self._dispatcher, about, inputs, calls)

@@ -15,9 +15,10 @@ import threading
 import types
 import warnings
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
+from typing import Any
 
 from ._companions import Companions
 from ._edits import Edits
@@ -29,8 +30,13 @@ RUNTIME = ("scagent", "cloudpickle")
 # The archive entry that tells _scagent_entry where the files belong.
 LAYOUT = "layout.json"
 
+# A longer collection of strings is data, not a list of variables.
+MAX_LISTED_NAMES = 64
+
 COMPILED = tuple(EXTENSION_SUFFIXES)
-QUOTED_NAME = re.compile(rb"""(?<=["'${])\w+""")
+
+# This matches "NAME", and $NAME or ${NAME} in a shell command.
+QUOTED_NAME = re.compile(rb"""(?<=["'])\w+(?=["'])|(?:(?<=\$)|(?<=\$\{))\w+""")
 OWN_PATH = re.compile(rb"__file__|__path__")
 STEP_UP = re.compile(rb"""["'/\\]\.\.["'/\\]|\bpardir\b""")
 
@@ -134,6 +140,16 @@ class Modules:
             self.names |= _names_in(code)
             for name in _imports(code, package):
                 self._add_by_name(name)
+
+    def add_names(self, values: Iterable[object]) -> None:
+        """Adds the strings among a function's globals or defaults to names."""
+        for value in values:
+            parts: Any = [value]
+            if type(value) in (tuple, list, set, frozenset, dict):
+                parts = value
+            if len(parts) <= MAX_LISTED_NAMES:
+                strings = [part for part in parts if type(part) is str]
+                self.names.update(filter(str.isidentifier, strings))
 
     def _is_outdated(self) -> bool:
         # A reload gives a module a new spec.

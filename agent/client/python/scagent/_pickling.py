@@ -7,6 +7,7 @@ import contextlib
 import dataclasses
 import functools
 import io
+import os
 import pickle
 import random
 import sys
@@ -310,6 +311,10 @@ class _Pickler(BasePickler):
         if _hostbound.is_host_bound(obj):
             return _hostbound.reduce(obj)
 
+        # After `from os import environ`, a copy would leak every variable.
+        if obj is os.environ and self._codec.modules.project:
+            return getattr, (os, "environ")
+
         script = self._codec.script
         if script and (named := reduce_by_name(obj, script)):
             return named
@@ -330,6 +335,7 @@ class _Pickler(BasePickler):
 
     def _reduce_class(self, cls: type, reduced: Any) -> Any:
         make, args, state, _, _, setter = reduced
+        self._codec.modules.add_names(state[0].values())
         state = setter, state, self._token(cls), self._versions.of(cls)
         return make, args, state, None, None, _state.set_class
 
@@ -348,6 +354,9 @@ class _Pickler(BasePickler):
             (name, self._versions.of(value), value)
             for name, value in slots["__globals__"].items()
         ]
+        self._codec.modules.add_names(slots["__globals__"].values())
+        self._codec.modules.add_names(function.__defaults__ or ())
+        self._codec.modules.add_names((function.__kwdefaults__ or {}).values())
         slots["__globals__"] = {}
 
         args = code, _Namespace(module), *rest

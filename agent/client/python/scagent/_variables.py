@@ -1,16 +1,22 @@
-"""Finds the environment variables that the script itself has set."""
+"""Chooses the environment variables to send with calls.
+
+These are the variables that the script has set, and the inherited variables
+whose names appear in the code that is sent.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import fnmatch
 import functools
+import json
 import os
 import re
 import sys
 import tempfile
 from collections.abc import Container, Iterable
 
+from ._inherited import BUNDLE
 from ._notices import inform, warn
 
 # These variables describe a host or select its devices, so they aren't sent.
@@ -18,6 +24,35 @@ OF_HOST = re.compile(
     r"PATH|HOME|USERPROFILE|TMPDIR|TMP|TEMP|PWD|OLDPWD|SCAGENT_.*"
     r"|.*_VISIBLE_(DEVICES|CORES|CHIPS|MODULES)|CUDA_DEVICE_ORDER"
     r"|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK|ONEAPI_DEVICE_SELECTOR"
+)
+
+# If these are inherited, they describe the caller's host, login or software.
+# A script that sets one does so for its calls too.
+OF_LOGIN = re.compile(
+    r"USER(NAME|DOMAIN)?|LOGNAME|UID|SHELL|SHLVL|MAIL|HOST(NAME|TYPE)?|OSTYPE"
+    r"|LANG(UAGE)?|LC_.*|TZ|(WAYLAND_)?DISPLAY|XAUTHORITY|COLORTERM|TERM_.*"
+    r"|TMUX.*|STY|EDITOR|VISUAL|BROWSER|(XDG|SSH|SUDO|DBUS|GPG|WSL)_.*"
+    r"|(LD|DYLD|CONDA|MAMBA|PYENV|SLURM|PBS|KUBERNETES)_.*|VIRTUAL_ENV.*"
+    r"|PYTHON[A-Z]+|(MAN|INFO|PKG_CONFIG_)PATH|(JAVA|CUDA)_(HOME|PATH)"
+    r"|(HTTPS?|FTP|ALL|NO)_PROXY|SSL_CERT_.*|.*_CA_BUNDLE"
+    r"|OS|COMSPEC|PATHEXT|WINDIR|SYSTEM(ROOT|DRIVE)|COMPUTERNAME"
+    r"|(LOCAL)?APPDATA|HOME(DRIVE|PATH)|PROGRAM(DATA|FILES)"
+    r"|NUMBER_OF_PROCESSORS|PROCESSOR_.*",
+    re.IGNORECASE,
+)
+
+# MAX_TOKENS and TOKENIZER are no credentials, but PGPASSWORD and APIKEY are.
+CREDENTIAL = re.compile(
+    r"SECRET|PASSW|PASSPHRASE|CREDENTIAL|(TOKEN|KEY)(?![A-Z])|API_?KEY"
+    r"|(?<![A-Z])(PASS|PWD?|PAT|AUTH|AUTHORIZATION|BEARER|JWT|COOKIE|CREDS?"
+    r"|DSN|WEBHOOK|PRIVATE)(?![A-Z])",
+    re.IGNORECASE,
+)
+
+# A URL or a connection string may contain a password, whatever its name is.
+VALUE_WITH_CREDENTIAL = re.compile(
+    r"://[^/\s]+@|(password|pwd|secret|token|key|sig)=|PRIVATE KEY",
+    re.IGNORECASE,
 )
 
 # Python, notebooks and libraries set these for themselves.
@@ -53,13 +88,40 @@ class Variables:
         self._inherited = inherited
         self._reported: set[str] = set()
         self._last: tuple[object, dict[str, str]] = None, {}
+        self._last_bundle: tuple[object, dict[str, str]] = None, {}
 
     def for_project(self) -> dict[str, str]:
         """Returns the variables to send, and tells the user of new ones."""
         variables = self._of_script()
-        if names := self._take_unreported(variables):
-            inform(f"note: passing environment variables to calls: {names}")
+        self._report(variables)
         return variables
+
+    def bundle(self, named: set[str]) -> dict[str, str]:
+        """Returns the inherited variables among named, packed for _inherited.
+
+        named may only grow from one call to the next.
+        """
+        state = len(named), self._last[0]
+        if state != self._last_bundle[0]:
+            values = self._find_inherited(named)
+            self._report(n for n, v in values.items() if v is not None)
+
+            packed = json.dumps(values, sort_keys=True)
+            self._last_bundle = state, {BUNDLE: packed} if values else {}
+        return self._last_bundle[1]
+
+    def _find_inherited(self, named: set[str]) -> dict[str, str | None]:
+        return {
+            name: None if _is_credential(name, value) else value
+            for name, value in os.environ.copy().items()
+            if name in named and name not in self._given
+            if _at_start().get(name) == value
+            if _may_travel(name, value) and not OF_LOGIN.fullmatch(name)
+        }
+
+    def _report(self, passed: Iterable[str]) -> None:
+        if names := self._take_unreported(passed):
+            inform(f"note: passing environment variables to calls: {names}")
 
     def warn_of_missing(self, named: Container[str]) -> None:
         """Warns about variables that the code mentions but calls won't get."""
@@ -107,6 +169,10 @@ def names_set_by(values: Iterable[str]) -> set[str]:
         if not has_value:
             names.update(fnmatch.filter(os.environ, name.replace("[^", "[!")))
     return names
+
+
+def _is_credential(name: str, value: str) -> bool:
+    return bool(CREDENTIAL.search(name) or VALUE_WITH_CREDENTIAL.search(value))
 
 
 def _may_travel(name: str, value: str) -> bool:

@@ -226,7 +226,7 @@ class FilesTest(ProjectCase):
 
 
 class VariablesTest(ProjectCase):
-    def test_only_those_of_the_script_travel(self) -> None:
+    def test_those_of_the_script_travel(self) -> None:
         self.agent("n1")
         self.env["OF_SHELL"] = "1"
 
@@ -242,6 +242,62 @@ class VariablesTest(ProjectCase):
         self.assertEqual(output.count("variables to calls: A\n"), 1)
         self.assertIn("hidden 2 None None None\n", output)
         self.assertEqual(output.count("other"), 1, output)
+
+    def test_inherited_ones_travel_if_the_code_names_them(self) -> None:
+        self.agent("n1", "-task-env", "OF_WORKER=theirs")
+        names = "IN_MODULE IN_GLOBAL IN_ITEM IN_SHELL OF_WORKER SSH_TTY UNREAD"
+        self.env.update(dict.fromkeys(names.split(), "ours"))
+        self.write("p/model.py", "import os; MODE = os.getenv('IN_MODULE')")
+
+        output = self.output("""
+            import model, subprocess
+            from os import environ
+            NAME = "IN_GLOBAL"
+
+            class Item:
+                def read(self): return os.getenv("IN_ITEM")
+
+            def look(item):
+                shell = subprocess.getoutput("echo $IN_SHELL")
+                return (
+                    model.MODE, environ[NAME], item.read(), shell,
+                    os.getenv("OF_WORKER"), os.getenv("SSH_TTY"),
+                    environ.get("unread".upper()))
+
+            with scagent.Pool(project=True) as pool:
+                print(*pool.map(look, [Item()])[0])
+            with scagent.Executor(project=True) as pool:
+                print(*pool.submit(look, Item()).result())
+            with start() as pool:
+                assert pool.submit(look, Item()).result()[0] == "ours"
+            with scagent.Executor(project=True) as pool:
+                print(*next(pool.detach(look, [Item()]).results()))
+        """)
+        want = "ours ours ours ours theirs None None\n"
+        self.assertEqual(output.count(want), 3, output)
+
+    def test_reading_an_inherited_credential_is_an_error(self) -> None:
+        self.agent("n1")
+        self.env.update(API_KEY="sesame", STORE="db://ann:sesame@host/x")
+
+        output = self.output("""
+            def read(): return os.getenv("API_KEY", "none")
+            def test(): return "STORE" in os.environ
+            def ignore():
+                try: return read()
+                except Exception: return "none"
+            def search(): assert "sesame" not in str(os.environ)
+
+            with scagent.Executor(1, project=True) as pool:
+                for f in read, test, search, ignore:
+                    error = pool.submit(f).exception()
+                    print(str(error).split()[-1] if error else "fine")
+
+            with scagent.Executor(project=True, env=["API_KEY"]) as pool:
+                print(pool.submit(read).result())
+        """)
+        key, store = 'env=["API_KEY"].', 'env=["STORE"].'
+        self.assertEqual(output.split(), [key, store, "fine", key, "sesame"])
 
     def test_without_a_project_a_named_one_gets_a_warning(self) -> None:
         self.write("p/model.py", "import os; SCALE = os.getenv('SCALE')")
