@@ -9,8 +9,9 @@ runs the scagent binary as a child process.
 
 On a worker, _scagent_entry makes the caller's modules importable, and _worker
 runs the call. _state keeps globals and classes between calls, and _settings
-applies the script's library settings. _records sends log records back to _log
-in the caller.
+applies the script's library settings. _replay makes the script's changes to
+other modules, which _replay_plan finds. _records sends log records back to
+_log in the caller.
 
 _pool implements the interface of multiprocessing.Pool on top of an executor.
 """

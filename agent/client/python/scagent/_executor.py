@@ -60,7 +60,9 @@ class Executor(Submitter):
         max_tasks_per_child: replace each process after this many calls.
         project: a directory, or True for the current one. Each call runs in a
             copy of it, with the environment variables that the script has set
-            or that the code reads by name. The call's changes are copied back.
+            or that the code reads by name, and with the changes that the
+            script's top level made to modules. The call's changes to files
+            are copied back.
         import_main: run the script's top-level code in each process first,
             like the spawn start method. The script needs a __main__ guard.
         environment: "mine" uploads this process's installed packages, and its
@@ -91,8 +93,8 @@ class Executor(Submitter):
             Their results are pickles, which can run code on this host.
     """
 
-    # Whether each call gets the script's globals afresh, as in joblib's own
-    # backend.
+    # Whether calls behave as in joblib's own backend. Each then gets the
+    # script's globals afresh, and none sees its changes to other modules.
     _is_like_loky = False
 
     def __init__(
@@ -197,9 +199,21 @@ class Executor(Submitter):
                 pickled = codec.encode(initializer, tuple(initargs), {})
                 segments, files = pickled.segments, pickled.files
 
+            steps: list[object] = []
+
+            def plan_replay() -> None:
+                if self._project and not (import_main or self._is_like_loky):
+                    from ._replay_plan import Plan  # slow to import
+
+                    plan = Plan(codec, initializer)
+                    steps.extend(plan.steps)
+                    files.update(plan.files)
+
             words = flags_of(options) + further
             with codec.notices.reading_image(image):
-                bridge = _connect(words, self._project, local, remedy)
+                bridge = _connect(
+                    words, self._project, local, remedy, plan_replay
+                )
         except BaseException:
             spool.close()
             raise
@@ -233,6 +247,7 @@ class Executor(Submitter):
             "id": os.urandom(16),
             "argv": command_line(),  # in a file, to stay out of logs and lists
             "script": codec.script,
+            "steps": steps,
             "initializer": segments,
             "calls": max_tasks_per_child,
             "activates": bool(interpreter),
@@ -375,7 +390,11 @@ def _job_name() -> str:
 
 
 def _connect(
-    flags: list[str], project: Project | None, local: bool, remedy: str
+    flags: list[str],
+    project: Project | None,
+    local: bool,
+    remedy: str,
+    meanwhile: Callable[[], None],
 ) -> Bridge:
     """Starts the bridge. remedy is the hint to show if no worker matches."""
     variables = dict(os.environ)
@@ -389,4 +408,5 @@ def _connect(
         programs.insert(0, os.path.dirname(sys.executable))
         variables["PATH"] = os.pathsep.join(programs)
 
-    return Bridge(flags, variables, project.start if project else None, remedy)
+    start = project.start if project else None
+    return Bridge(flags, variables, start, remedy, meanwhile)

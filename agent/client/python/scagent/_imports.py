@@ -10,19 +10,19 @@ from typing import Any, Callable
 
 Step = Callable[[], None]
 
-_steps: dict[str, Step] = {}
+_steps: dict[str, dict[object, Step]] = {}
 
 
-def after_import(name: str, step: Step) -> None:
+def after_import(name: str, step: Step, key: object = None) -> None:
     """Runs step now if the module is imported, or else right after it is.
 
-    It replaces any step that is already waiting for the same module.
+    Steps run in order. A step replaces one with the same module and key.
     """
     if name in sys.modules:
         step()
         return
 
-    _steps[name] = step
+    _steps.setdefault(name, {})[key] = step
     if _finder not in sys.meta_path:
         sys.meta_path.insert(0, _finder)
 
@@ -60,7 +60,7 @@ class _Loader:
         module.__loader__ = spec.loader = self._original
         self._original.exec_module(module)
 
-        if step := _steps.pop(spec.name, None):
+        for step in _steps.pop(spec.name, {}).values():
             step()
 
 

@@ -141,6 +141,12 @@ class Modules:
             for name in _imports(code, package):
                 self._add_by_name(name)
 
+    def is_own(self, name: str) -> bool:
+        """Reports whether an imported module is sent as source."""
+        spec = _spec_of(sys.modules.get(name))
+        file = spec and spec.origin or ""
+        return file.endswith(".py") and self._is_own(name, file)
+
     def add_names(self, values: Iterable[object]) -> None:
         """Adds the strings among a function's globals or defaults to names."""
         for value in values:

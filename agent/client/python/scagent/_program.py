@@ -6,6 +6,7 @@ import os
 import sys
 import threading
 from collections.abc import Iterator
+from types import FrameType
 from typing import Any
 
 from ._interrupts import is_interactive
@@ -33,6 +34,13 @@ def script_file() -> str | None:
     return file if has_source else None
 
 
+def running_line() -> int:
+    """Returns the line that the script's top-level code has reached."""
+    main = vars(sys.modules["__main__"])
+    lines = [f.f_lineno for f in _frames() if f.f_globals is main]
+    return lines[-1] if lines else sys.maxsize
+
+
 def _is_script() -> bool:
     if is_interactive() and not _is_run_from_prompt():
         return False
@@ -53,8 +61,12 @@ def _is_run_from_prompt() -> bool:
 
 
 def _namespaces() -> Iterator[dict[str, Any]]:
-    """Yields the globals of the main thread's frames, innermost first."""
+    return (frame.f_globals for frame in _frames())
+
+
+def _frames() -> Iterator[FrameType]:
+    """Yields the main thread's frames, innermost first."""
     frame = sys._current_frames().get(threading.main_thread().ident or 0)
     while frame:
-        yield frame.f_globals
+        yield frame
         frame = frame.f_back

@@ -4,7 +4,7 @@ The caller sends the settings that differ from their defaults. A worker process
 applies a setting only when the caller's value changes, so it keeps a value
 that an initializer or a call has set.
 
-Don't add to the table of libraries: import_main covers all other settings.
+Don't add to the table of libraries: _replay covers all other settings.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import pickle
 import sys
 import threading
 import warnings
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Callable, NamedTuple
 
 import cloudpickle
@@ -323,6 +323,19 @@ def apply() -> None:
     _is_due = False
     for name in {*_wanted, *_applied}:
         after_import(name, functools.partial(_apply_to, name))
+
+
+@contextlib.contextmanager
+def preserved() -> Iterator[None]:
+    """Undoes the block's changes to settings that came from the caller."""
+    before = {n: LIBRARIES[n].read(sys.modules[n]) for n in _applied}
+    yield
+
+    for name, values in before.items():
+        after = LIBRARIES[name].read(sys.modules[name])
+        for key in _applied[name].keys() & values.keys():
+            if not _equal(values[key], after.get(key)):
+                _write_quietly(name, key, values[key])
 
 
 def _apply_to(name: str) -> None:

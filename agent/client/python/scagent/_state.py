@@ -242,6 +242,11 @@ def pinned_in(module_name: str) -> dict[str, object]:
     return {n: v for n, v in variables if (module_name, n) in _pinned}
 
 
+def expire_versions() -> None:
+    """Makes the next call assign all globals that it brings along."""
+    _versions.update(dict.fromkeys(_versions, b""))
+
+
 def expire_globals() -> None:
     """Makes the next call unpickle its functions, classes and globals afresh.
 
@@ -250,7 +255,7 @@ def expire_globals() -> None:
     """
     _definitions.clear()
     _classes.clear()
-    _versions.update(dict.fromkeys(_versions, b""))
+    expire_versions()
 
     variables = vars(module("__main__"))
     for name in list(variables):

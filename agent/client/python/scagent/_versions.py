@@ -31,10 +31,25 @@ def is_importable(definition: Any) -> bool:
     if module in ("__main__", "builtins"):
         return bool(module == "builtins")
 
+    if is_patch(definition):
+        return False
+
     found = sys.modules.get(module)
     for name in getattr(definition, "__qualname__", "").split("."):
         found = getattr(found, name, None)
     return found is definition
+
+
+def is_patch(obj: Any) -> bool:
+    """Reports whether a script's function has the name of another module's.
+
+    functools.wraps does that. A worker would find the original by that name.
+    """
+    if not issubclass(type(obj), types.FunctionType):
+        return False
+
+    owner = obj.__globals__.get("__name__")
+    return bool(owner == "__main__" and obj.__module__ != owner)
 
 
 def module_of(function: types.FunctionType) -> str | None:
@@ -81,6 +96,8 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
 
         if issubclass(cls, types.FunctionType) and not is_importable(obj):
             obj = self._hints.guard_function(obj)
+        if is_patch(obj):
+            return self._dynamic_function_reduce(obj)
 
         reduced = self._hints.reduce(obj) or super().reducer_override(obj)
         if issubclass(cls, type) and is_by_value(reduced):
