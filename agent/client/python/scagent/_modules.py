@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import dis
 import functools
 import importlib.util
 import io
@@ -13,13 +12,13 @@ import re
 import sys
 import threading
 import types
-import warnings
 import zipfile
 from collections.abc import Iterable, Iterator
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
 from typing import Any
 
+from ._bytecode import imports_of, imports_of_module, read_cached
 from ._companions import Companions
 from ._edits import Edits
 from ._project import Project
@@ -29,6 +28,9 @@ RUNTIME = ("scagent", "cloudpickle")
 
 # The archive entry that tells _scagent_entry where the files belong.
 LAYOUT = "layout.json"
+
+# The archive's directory for compiled code. Only the same Python looks there.
+BYTECODE = f"bytecode-{importlib.util.MAGIC_NUMBER.hex()}"
 
 # A longer collection of strings is data, not a list of variables.
 MAX_LISTED_NAMES = 64
@@ -66,6 +68,7 @@ class Modules:
         self._lock = threading.Lock()
         self._sources: dict[str, bytes] = {}  # by slash-separated path
         self._places: dict[str, str] = {}  # their paths within the project
+        self._compiled: dict[str, bytes] = {}  # by their path in the archive
         self._changed = False
         self._visited: set[str] = set()
         self._edits = Edits()
@@ -79,7 +82,9 @@ class Modules:
         for name in RUNTIME:
             directory = Path(importlib.import_module(name).__path__[0])
             for file in directory.glob("*.py"):
-                self._put(f"{name}/{file.name}", file.read_bytes())
+                path = f"{name}/{file.name}"
+                self._put(path, file.read_bytes())
+                self._put_compiled(path, file)
 
     def take_update(self) -> bytes | None:
         """Returns a zip of all sources, if any changed since the last call."""
@@ -97,7 +102,8 @@ class Modules:
                 return None
 
             self._changed = False
-            return _zip({**self._sources, LAYOUT: self._layout()})
+            files = {**self._sources, **self._compiled}
+            return _zip({**files, LAYOUT: self._layout()})
 
     def _layout(self) -> bytes:
         files = [
@@ -138,7 +144,7 @@ class Modules:
         """Adds the modules that a function imports when it runs."""
         with self._lock:
             self.names |= _names_in(code)
-            for name in _imports(code, package):
+            for name in imports_of(code, package):
                 self._add_by_name(name)
 
     def is_own(self, name: str) -> bool:
@@ -239,7 +245,8 @@ class Modules:
                 self._add_by_name(f"{name}.{child.parent.name}")
 
         package = name if is_package else name.rpartition(".")[0]
-        for imported in _imports_of_source(source, package):
+        cached = self._put_compiled(path, file)
+        for imported in imports_of_module(source, cached, package):
             self._add_by_name(imported)
 
     def _note_place(self, path: str, file: Path) -> None:
@@ -266,6 +273,14 @@ class Modules:
             # If the file is unreadable, only a call that needs it fails.
             with contextlib.suppress(OSError):
                 self._put(path.as_posix(), file.read_bytes())
+
+    def _put_compiled(self, path: str, file: Path) -> bytes:
+        """Adds a source's cached code, so that workers needn't compile it."""
+        name = f"{BYTECODE}/{path}c"
+        self._compiled.pop(name, None)
+        if cached := read_cached(file, self._sources[path]):
+            self._compiled[name] = cached
+        return cached
 
     def _put(self, path: str, source: bytes) -> None:
         if self._sources.get(path) != source:
@@ -361,40 +376,4 @@ def _names_in(code: types.CodeType) -> set[str]:
         elif isinstance(constant, (str, tuple)):
             words = QUOTED_NAME.findall(ascii(constant).encode())
             names.update(map(bytes.decode, words))
-    return names
-
-
-def _imports_of_source(source: bytes, package: str) -> list[str]:
-    try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")
-            code = compile(source, "", "exec", dont_inherit=True)
-    except (SyntaxError, ValueError):
-        return []
-    return _imports(code, package)
-
-
-@functools.lru_cache(maxsize=4096)
-def _imports(code: types.CodeType, package: str) -> list[str]:
-    """Returns the names that code imports. Some may not be modules."""
-    names = []
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            names += _imports(constant, package)
-
-    if dis.opmap["IMPORT_NAME"] not in code.co_code[::2]:
-        return names
-
-    # The two instructions before IMPORT_NAME load its level and its fromlist.
-    instructions = dis.get_instructions(code)
-    steps = [step for step in instructions if step.opname != "EXTENDED_ARG"]
-    for level, members, step in zip(steps, steps[1:], steps[2:]):
-        if step.opname != "IMPORT_NAME":
-            continue
-
-        with contextlib.suppress(ImportError):
-            relative = "." * level.argval + step.argval
-            name = importlib.util.resolve_name(relative, package)
-            names.append(name)
-            names += [f"{name}.{member}" for member in members.argval or ()]
     return names

@@ -10,6 +10,7 @@ import contextlib
 import importlib.util
 import inspect
 import json
+import marshal
 import os
 import shutil
 import sys
@@ -21,6 +22,7 @@ from typing import Any, Callable
 MODULES = ".scagent-modules"  # as in _worker
 SETTINGS = ".scagent-settings"
 LAYOUT = "layout.json"  # as in _modules
+BYTECODE = f"bytecode-{importlib.util.MAGIC_NUMBER.hex()}"
 
 
 class Loader(SourceFileLoader):
@@ -28,7 +30,12 @@ class Loader(SourceFileLoader):
 
     The code objects give copy as their file name. That file exists even if
     path doesn't, which Numba needs for its cache.
+
+    Attributes:
+        compiled: the source's code in the format of marshal, or empty.
     """
+
+    compiled = b""
 
     def __init__(self, name: str, path: str, source: bytes, copy: str) -> None:
         super().__init__(name, path)
@@ -41,7 +48,19 @@ class Loader(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType:
         # inspect finds the module of a frame by the name of its file.
         inspect.modulesbyfile[self._copy] = fullname
+
+        if not sys.flags.optimize:
+            with contextlib.suppress(EOFError, ValueError, TypeError):
+                return with_file(marshal.loads(self.compiled), self._copy)
         return self.source_to_code(self._source, self._copy)
+
+
+def with_file(code: CodeType, file: str) -> CodeType:
+    constants = tuple(
+        with_file(value, file) if isinstance(value, CodeType) else value
+        for value in code.co_consts
+    )
+    return code.replace(co_filename=file, co_consts=constants)
 
 
 class Finder:
@@ -53,6 +72,7 @@ class Finder:
         copies: a directory with real files for the modules whose __file__
             doesn't exist, or else the zip of the sources. pkgutil can list
             both.
+        compiled: the code of some sources, by its path in the zip.
     """
 
     def __init__(self, sources: dict[str, bytes]) -> None:
@@ -60,6 +80,7 @@ class Finder:
         self.root = os.getcwd()
         self.places: dict[str, str] = {}
         self.copies = ""
+        self.compiled: dict[str, bytes] = {}
 
     def find_spec(
         self, name: str, path: object = None, target: object = None
@@ -75,6 +96,7 @@ class Finder:
         copy = self._copy_of(file, location)
 
         loader = Loader(name, location, self._sources[file], copy)
+        loader.compiled = self.compiled.get(f"{BYTECODE}/{file}c", b"")
         spec = importlib.util.spec_from_file_location(
             name, location, loader=loader
         )
@@ -208,6 +230,9 @@ def start() -> Callable[..., list[object]]:
         layout = json.loads(archive.read(LAYOUT))
         names = [name for name in archive.namelist() if name.endswith(".py")]
         finder = Finder({name: archive.read(name) for name in names})
+        for name in archive.namelist():
+            if name.startswith(BYTECODE):
+                finder.compiled[name] = archive.read(name)
 
         if "path" in layout:
             enter_project(archive, layout, finder, work)

@@ -6,7 +6,6 @@ A value's hash is called its version.
 from __future__ import annotations
 
 import contextlib
-import dis
 import functools
 import hashlib
 import pickle
@@ -17,6 +16,7 @@ from typing import Any
 import cloudpickle
 
 from . import _script, _state
+from ._bytecode import globals_in
 from ._hints import Hints
 
 CachedFunction = type(functools.cache(len))
@@ -228,11 +228,7 @@ def _inspect(code: types.CodeType, file: str) -> tuple[bytes, list[str]]:
 
     The file is part of the cache key, because equal code may be in two files.
     """
-    names = {
-        instruction.argval
-        for instruction in dis.get_instructions(code)
-        if instruction.opname.endswith("_GLOBAL")
-    }
+    names = globals_in(code)
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             names.update(_inspect(constant, file)[1])
