@@ -162,7 +162,8 @@ class Executor(Submitter):
             "addr": addr,
             "join": join,
             "local": local,
-            "trusted": not allow_token_workers,
+            # Only an explicit "false" releases secret variables.
+            "trusted": "false" if allow_token_workers else True,
         }
 
         spool = Spool()
