@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/pooljobs"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
+	"github.com/scagent/scagent/agent/internal/replicas"
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/session"
 	"github.com/scagent/scagent/agent/internal/usage"
@@ -55,6 +56,9 @@ func (a *Agent) publicServer() *http.Server {
 		s.Handle("PUT "+jobs.UploadPath+"{ticket}", reach.Submitters, serveTicket)
 		s.Handle("DELETE "+jobs.UploadPath+"{ticket}", reach.Submitters, serveTicket)
 	}
+
+	// The keys and schedules of a program's replicas.
+	s.Handle("POST "+replicas.Path, reach.Submitters, a.serveReplica)
 
 	// Commands inside the tasks of this worker, and their ports.
 	s.Handle("POST "+session.Path, reach.Submitters, server.Func(a.serveNodeSession).ServeHTTP)

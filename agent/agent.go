@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/metrics"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
+	"github.com/scagent/scagent/agent/internal/replicas"
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
@@ -72,9 +73,10 @@ type Agent struct {
 	term         *keeper.Term // set only in the keepers' pool member (see runPool)
 	host         *Agent       // for a pool member or a caretaker, the agent that runs it; otherwise nil
 
-	siblings       *siblings       // the other copies of this program on the host; may be nil
-	siblingsOfHost *siblings       // the same as siblings, but in a caretaker, host.siblings
-	services       *state.Services // set only if the agent picks its state directory by Config.Program
+	siblings       *siblings        // the other copies of this program on the host; may be nil
+	claims         *replicas.Claims // the keys that this agent is claiming among its replicas
+	siblingsOfHost *siblings        // the same as siblings, but in a caretaker, host.siblings
+	services       *state.Services  // set only if the agent picks its state directory by Config.Program
 	heir           portHeir
 
 	changedRetention atomic.Pointer[keeper.Retention] // nil before SetRetain

@@ -194,6 +194,10 @@ type Config struct {
 	// names differ and they have no function in common. If Program is empty, the agent behaves like
 	// `scagent agent`.
 	//
+	// Members on any host that have the same Program and register a job's function are replicas.
+	// Even without keepers, they run a job with a key only once, and a schedule only once in each
+	// period, as long as they can reach each other.
+	//
 	// Default: the import path of the main package, or else the executable's name without a version
 	// suffix.
 	Program string

@@ -34,7 +34,7 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 	}
 	defer done()
 
-	s, err := a.submitDetached(ctx, req)
+	s, err := a.submitAmongReplicas(ctx, req, &o)
 	if err == nil && s.Duplicate {
 		err = a.checkDuplicate(ctx, s.Run, o.Key, &t)
 	}
@@ -206,8 +206,9 @@ const scheduleKeyPrefix = "every/"
 // the same name is kept if its definition is unchanged, and is replaced otherwise.
 //
 // With keepers, the whole pool has one schedule for each name, no matter which programs call Every.
-// If the keepers have the schedule, Every ends any identical one that an earlier call has left on
-// this host. Without keepers, each host has its own schedules (see Config.Program).
+// An identical schedule that an earlier call has left on this host ends. Without keepers, each host
+// stores its own schedule, but among replicas with equal definitions, only one makes each call (see
+// Config.Program).
 //
 // The error wraps tasks.ErrBadOptions if name or schedule is empty, if o.Key is set, or if the name
 // is in use for a different function of a different Config.Program. Nothing is changed then.
@@ -248,10 +249,14 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 
 	req.Options.Program = a.cfg.Program
 	id, err := a.ensureSchedule(ctx, name, req)
-	if err == nil {
-		a.endLocalTwins(ctx, id, &req)
+	if err != nil {
+		return id, err
 	}
-	return id, err
+
+	for _, owner := range a.siblings.agentsOr(a) {
+		a.endTwin(ctx, owner, o.Key)
+	}
+	return id, nil
 }
 
 // ensureSchedule submits a schedule. If one with the same key exists, it is kept if its job name,

@@ -43,17 +43,36 @@ func (s *poolSearch) await(ctx context.Context, deadline time.Time) {
 		return
 	}
 
-	patience := seedPatience - s.a.pool.Search().Elapsed
-	if !deadline.IsZero() {
-		left := time.Until(deadline)
-		patience = min(patience, left-min(deadlineMargin, left/2))
-	}
-
+	patience := patienceBefore(deadline, seedPatience-s.a.pool.Search().Elapsed)
 	if wake.Until(ctx, searchPoll, patience, s.hasEnded) {
 		s.ended.Store(true)
 	} else if ctx.Err() == nil {
 		s.warned.Do(s.warn)
 	}
+}
+
+// awaitSeed replaces await in a pool that can't have keepers. It waits only for a configured seed, so
+// that a lone program isn't delayed.
+func (s *poolSearch) awaitSeed(ctx context.Context, deadline time.Time) {
+	patience := patienceBefore(deadline, seedPatience-s.a.pool.Search().Elapsed)
+	if patience <= 0 {
+		return
+	}
+
+	wake.Until(ctx, searchPoll, patience, func() bool {
+		search := s.a.pool.Search()
+		return !s.lacksSeed(&search)
+	})
+}
+
+// patienceBefore shortens patience so that a job can still be stored before deadline, which may be zero.
+func patienceBefore(deadline time.Time, patience time.Duration) time.Duration {
+	if deadline.IsZero() {
+		return patience
+	}
+
+	left := time.Until(deadline)
+	return min(patience, left-min(deadlineMargin, left/2))
 }
 
 // hasEnded reports whether the agent has found keepers, or can assume that there are none.

@@ -80,6 +80,7 @@ func (a *Agent) startSteps() []step {
 		a.watchNetwork,
 		a.watchIdleness,
 		a.watchNeighbours,
+		a.watchKeepersForTwins,
 
 		// Hooks start last, because they can use the API.
 		a.startHooks,

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/agent/internal/replicas"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
@@ -253,6 +254,9 @@ func (a *Agent) masterConfig() master.Config {
 	mc.DeferNew = true
 	mc.MayBeCopy = a.copies.wasMoved
 	mc.Jobs = otherJobs{a}
+	if a.term == nil {
+		mc.ClaimRun = a.claimRun
+	}
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
 	mc.Hints = &a.contents.Hints
@@ -331,6 +335,7 @@ func (a *Agent) openOwners(context.Context) error {
 		WaitHere:     a.waitHere,
 		Blobs:        a.contents.Blobs,
 	}
+	a.claims = &replicas.Claims{Node: a.id.ID, Ask: a.askReplica}
 	if a.term != nil {
 		a.owners.Spread = a.term.Sync
 	}

@@ -67,6 +67,9 @@ type Document struct {
 	// they aren't known.
 	Pythons []string `json:"pythons,omitempty"`
 
+	// Program is for scagent's own use. It is a digest of agent.Config.Program, by which replicas
+	// recognize each other.
+	Program string `json:"program,omitempty"`
 	// Release is for scagent's own use. It is the number of the scagent release that the member
 	// runs.
 	Release uint8 `json:"release,omitempty"`

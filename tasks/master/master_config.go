@@ -118,6 +118,10 @@ type Config struct {
 	// Jobs gives access to the jobs of any node. It may be nil if no job waits for a job on another
 	// node, or uses another job's files.
 	Jobs Jobs
+	// ClaimRun is called when the schedule s is due. since is when it last started or skipped a run.
+	// If the error is ErrRunsElsewhere, the schedule skips this time. Without an error, release is
+	// called once the run is recorded. If ClaimRun is nil, the master starts every run.
+	ClaimRun func(ctx context.Context, s *tasks.Submission, since time.Time) (release func(), _ error)
 	// TempFiles replaces lost temporary files. If it is nil, a task fails when one of its temporary
 	// inputs is missing.
 	TempFiles TempFiles

@@ -17,6 +17,9 @@ import (
 
 // A schedule is a pending run that submits a copy of itself at each of its times. Package internal/timetable decides when.
 
+// ErrRunsElsewhere is the error with which Config.ClaimRun leaves a run to another host.
+var ErrRunsElsewhere = timetable.ErrRunsElsewhere
+
 // keepTimes runs a schedule until ctx ends.
 func (st *start) keepTimes(ctx context.Context, when *tasks.Start) error {
 	m, r := st.run.m, st.run
@@ -62,6 +65,19 @@ type scheduleHost struct{ st *start }
 func (h scheduleHost) IsActiveLocked() bool        { return h.st.run.isActiveScheduleLocked() }
 func (h scheduleHost) ChangeLocked() record.Change { return h.st.run.changeLocked() }
 func (h scheduleHost) SaveLocked()                 { h.st.saveLocked() }
+
+func (h scheduleHost) ClaimRun(ctx context.Context, since time.Time) (release func(), _ error) {
+	m := h.st.run.m
+	if m.cfg.ClaimRun == nil {
+		return func() {}, nil
+	}
+
+	m.mu.Lock()
+	s := h.st.sub
+	m.mu.Unlock()
+
+	return m.cfg.ClaimRun(ctx, &s, since)
+}
 
 func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunState {
 	s, changed, err := h.st.run.m.conditions.watchJob(ctx, run)

@@ -25,7 +25,7 @@ type Placement struct {
 func (o *Job) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true or has a larger value")
 	f.Hosts(&o.Target.Except, "except", "`NAME,…`: do not run on these workers; an IP address works too, and db1 also excludes db1.example.com (repeatable)")
-	f.Add(trustValue{&o.Target}, "trusted", "do not run on hosts that have only a worker token; -trusted=false lets them get -secret-env values")
+	f.Add(trustValue{&o.Target}, "trusted", "do not run on hosts that have only a worker token; -trusted=false lets them get -secret-env values and a file on stdin")
 	f.Bool(&o.Target.Force, "force", "with -on, also use workers that are marked unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "if no worker matches a new task, wait up to `DURATION` for one")
 }

@@ -68,7 +68,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
 	f.Bool(&o.stdin, "stdin", "stream your standard input to the task; a file of up to 16 MiB is sent even without this")
-	f.Bool(&o.tty, "tty", "give the task a terminal, for a shell, an editor or a debugger; every key goes to the task, including Ctrl-C. Ignored if your standard input or output is not a terminal")
+	f.Bool(&o.tty, "tty", "give the task a terminal, for a shell, an editor or a debugger; every key goes to the task, including Ctrl-C. Ignored if your standard input or output is not a terminal, or scagent runs in the background")
 
 	f.StartGroup("Limits, retries and detaching")
 	o.HowFlags(f)

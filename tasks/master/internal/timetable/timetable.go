@@ -19,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
@@ -32,10 +33,17 @@ var (
 	ErrNotNow   = errors.New("can't run the schedule now")
 )
 
+// ErrRunsElsewhere is an error of Host.ClaimRun.
+var ErrRunsElsewhere = errors.New("another host starts this run")
+
 // Host is the part of the master that a Schedule uses.
 type Host interface {
 	// Watch returns the state of a run that the schedule has started.
 	Watch(ctx context.Context, run tasks.ID) RunState
+
+	// ClaimRun returns ErrRunsElsewhere if the run that is due belongs to another host. since is when
+	// the schedule last started or skipped a run. Without an error, the caller must call release.
+	ClaimRun(ctx context.Context, since time.Time) (release func(), _ error)
 
 	// IsActiveLocked is false once the schedule is cancelled.
 	IsActiveLocked() bool
@@ -228,6 +236,7 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	s.Mu.Lock()
 	due := s.describeLocked()
 	mayStart := s.Host.IsActiveLocked() && !s.Host.ChangeLocked().Held
+	since := s.Progress.Last.Time()
 	s.Mu.Unlock()
 
 	if !mayStart {
@@ -236,6 +245,16 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	if now.Before(due) {
 		return min(due.Sub(now), ClockInterval)
 	}
+
+	release, err := s.Host.ClaimRun(ctx, since)
+	switch {
+	case errors.Is(err, ErrRunsElsewhere):
+		s.skipUntil(s.Now())
+		return 0
+	case err != nil: // the schedule or the agent is ending
+		return ClockInterval
+	}
+	defer release()
 
 	run, err := submit(ctx, now)
 	if err != nil {
@@ -252,6 +271,18 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	s.countMissedLocked(due, now)
 	s.noteRunLocked(run, now)
 	return 0
+}
+
+// skipUntil notes that another host has taken care of the scheduled times up to now.
+func (s *Schedule) skipUntil(now time.Time) {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+
+	if s.Host.IsActiveLocked() {
+		s.Progress.Last = schedule.StampOf(now)
+		s.Host.SaveLocked()
+		s.ChangedLocked()
+	}
 }
 
 // noteNoStart counts a failed submission as a failed run. Repeated failures for the same scheduled
