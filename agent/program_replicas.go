@@ -125,7 +125,9 @@ func (a *Agent) askReplica(ctx context.Context, node string, q replicas.Question
 	ctx, cancel := context.WithTimeout(ctx, replicas.AnswerTimeout+a.conns.TravelTime(node))
 	defer cancel()
 
-	err = a.owners.Pool.Call(ctx, http.MethodPost, node, replicas.Path, q, &answer)
+	// This header makes net/http repeat the request if the replica has just closed an idle connection.
+	peers := jobs.Peers{Transport: a.conns.Keepers, Header: http.Header{"Idempotency-Key": nil}}
+	err = peers.Call(ctx, http.MethodPost, node, replicas.Path, q, &answer)
 	return answer, err
 }
 
