@@ -41,7 +41,9 @@ func (t Target) WithoutSelection() Target {
 
 // GivenNames is for scagent's own use. It returns the entries of On and Named, without duplicates.
 func (t Target) GivenNames() []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.On, t.Named))))
+	names := slices.Concat(t.On, t.Named)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Any returns a Target for any one worker, the first that has a free slot.
