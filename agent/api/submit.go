@@ -164,7 +164,7 @@ type DryRunWorker struct {
 	Takes bool   `json:"takes"`
 	Why   string `json:"why"`
 	// TokenOnly is set if the worker has authenticated with only a worker token. It is reported
-	// only for a task with secret variables whose target isn't Trusted.
+	// only for a task with secret variables or standard input whose target isn't Trusted.
 	TokenOnly bool `json:"token_only,omitempty"`
 }
 

@@ -28,7 +28,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	case w.Draining && !w.hasCallerOf(c):
 		return tasks.Mismatch{Code: tasks.MismatchDraining}
 	case w.isUntrusted() && c.NeedsTrustOf(w):
-		return tasks.Mismatch{Code: tasks.MismatchUntrusted}
+		return c.untrusted()
 	case !w.Info.Known:
 		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment() && !k.prefersMounts
 		if isPlainCommand && c.where == nil && !c.special() {
@@ -125,4 +125,13 @@ func (s *Scheduler) Explain(c *Class) string {
 		return "the only worker can't take the task"
 	}
 	return wording.NoneOf(n, "worker") + " can take the task"
+}
+
+// untrusted returns the mismatch of a worker that has only a token.
+func (c *Class) untrusted() tasks.Mismatch {
+	why := tasks.Mismatch{Code: tasks.MismatchUntrusted}
+	if !c.key.trusted {
+		why.Detail = "secret variables need -trusted=false"
+	}
+	return why
 }

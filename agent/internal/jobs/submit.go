@@ -196,8 +196,8 @@ func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (api.DryRun,
 	}
 
 	var tokenOnly map[string]bool
-	exposesSecrets := len(s.Task.SecretEnv) > 0 && !s.Target.Trusted
-	if exposesSecrets {
+	hasPrivateData := len(s.Task.SecretEnv) > 0 || s.Task.Stdin != nil
+	if hasPrivateData && !s.Target.Trusted {
 		tokenOnly = svc.backend.TokenHosts(ctx)
 	}
 

@@ -40,5 +40,8 @@ func HasUnreadInput(e *cmdutil.Env) bool {
 		offset, _ := f.Seek(0, io.SeekCurrent)
 		return offset == 0 && info.Size() > 0
 	}
-	return info.Mode().Type() == fs.ModeNamedPipe && pipeHasData(f, info)
+	return IsPipe(info) && pipeHasData(f, info)
 }
+
+// IsPipe reports whether a file is a pipe, or a socket, which Node.js uses in its place.
+func IsPipe(info fs.FileInfo) bool { return info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 }

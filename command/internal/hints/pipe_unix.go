@@ -18,5 +18,5 @@ func PipeHasEnded(f *os.File, info fs.FileInfo) bool {
 			unix.Poll(state, 0) // after an error, the pipe counts as open
 		})
 	}
-	return state[0].Revents&unix.POLLHUP != 0 && !pipeHasData(f, info)
+	return state[0].Revents&(unix.POLLHUP|unix.POLLIN) != 0 && !pipeHasData(f, info)
 }

@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,12 +58,19 @@ func TestUnaskedInputStaysOffTokenHost(t *testing.T) {
 		defer in.Close()
 
 		p.adjustEnv = func(e *command.Env) { e.Stdin = in }
-		p.run(0, `submit -q -detach -prefer name=="n2" x`)
+		for flags, want := range map[string]int{`-prefer name=="n2"`: 3, "-on n2": 2, `-where name=="n2"`: 2} {
+			output := p.run(0, "submit -q -detach %s x", flags)
 
-		started := p.next("")
-		started.exit <- 0
-		if started.node != 3 {
-			t.Errorf("the task runs on n%d, want n3", started.node)
+			started := p.next("")
+			started.exit <- 0
+			if isUnsent := strings.Contains(output, "isn't sent"); started.node != want || isUnsent != (want == 2) {
+				t.Errorf("with %s, the task runs on n%d, want n%d; the output is %q", flags, started.node, want, output)
+			}
+		}
+
+		p.adjustEnv = nil
+		if output := p.run(125, `submit -secret-env PATH -one -where name=="n2" -wait-workers 1s x`); !strings.Contains(output, "-trusted=false") {
+			t.Errorf("the error for secret variables names no remedy: %s", output)
 		}
 	})
 }

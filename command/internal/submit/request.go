@@ -27,9 +27,6 @@ func (o *Options) request(stdin io.Reader, note func(string)) (*api.SubmitReques
 	if o.leavesInputUnsent {
 		programs.MarkUnsentInput(&shared.Task)
 	}
-	if shared.Stdin != nil && !o.Target.SecretsToAnyHost { // the user may not know that the file is sent
-		o.Target.Trusted = true
-	}
 
 	b, err := o.readWithStdin(shared, stdin)
 	return &api.SubmitRequest{Target: o.Target}, b, err

@@ -1,12 +1,18 @@
 package submit
 
 import (
+	"context"
 	"io"
-	"io/fs"
 	"os"
+	"slices"
+	"time"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 )
 
 // Without -stdin, a task must never mistake the user's input for an empty one. A small file is sent
@@ -29,17 +35,48 @@ func unaskedInput(stdin io.Reader) (contents io.Reader, isUnsent bool) {
 	switch {
 	case err != nil:
 		return nil, false
-	case info.Mode().Type() == fs.ModeNamedPipe:
+	case hints.IsPipe(info):
 		return nil, !hints.PipeHasEnded(f, info)
 	case !info.Mode().IsRegular():
 		return nil, false
 	}
 
 	offset, _ := f.Seek(0, io.SeekCurrent)
+	if n, _ := f.ReadAt(make([]byte, 1), offset); n == 0 { // the size says nothing about a file in /proc
+		return nil, false
+	}
+
 	if offset == 0 && 0 < info.Size() && info.Size() <= maxUnaskedInputBytes {
 		return io.NewSectionReader(f, 0, info.Size()), false
 	}
-	return nil, offset < info.Size()
+	return nil, true
+}
+
+// keepInputOffTokenHosts protects a file that is sent unasked, since the user may not know of it. The
+// job is left to trusted workers if that does no harm. Otherwise it runs without the file.
+func (o *Options) keepInputOffTokenHosts(ctx context.Context, s *sender.Sender, req *api.SubmitRequest) {
+	b := s.Builder
+	if b.Stdin == nil || o.stdin || req.Target.SecretsToAnyHost {
+		return
+	}
+
+	probe := *req
+	probe.Task = api.TaskSpec(b.Task)
+	probe.Task.Stdin = &tasks.Content{Inline: []byte("a placeholder")}
+	probe.Wait = time.Nanosecond
+	choices, _ := s.Client.DryRun(ctx, probe) // the submission reports an error
+
+	takes := func(hasOnlyToken bool) bool {
+		return slices.ContainsFunc(choices.Workers, func(w api.DryRunWorker) bool { return w.Takes && w.TokenOnly == hasOnlyToken })
+	}
+	if needsTokenHost := takes(true) && (req.Target.Several() || !takes(false)); !needsTokenHost {
+		req.Target.Trusted = true
+		return
+	}
+
+	b.Stdin = nil
+	o.leavesInputUnsent = true
+	programs.MarkUnsentInput(&b.Task)
 }
 
 // noteUnsentInput warns if there is data on standard input that the task won't receive, and reports
@@ -56,6 +93,6 @@ func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
 func (o *Options) warnOfUnsentInput(e *cmdutil.Env) {
 	if !o.hasWarnedOfInput {
 		o.hasWarnedOfInput = true
-		e.Warn("standard input isn't sent to the task; hint: send it with: %s", e.LineWith("-stdin"))
+		e.Warn("standard input isn't sent to the task; hint: add </dev/null if the task needs none, or send it with: %s", e.LineWith("-stdin"))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestSmallFileIsSentWithoutMovingItsOffset(t *testing.T) {
@@ -60,4 +62,36 @@ func TestPipeIsUnsentUntilItHasEnded(t *testing.T) {
 	want("closed with data", true)
 	io.ReadAll(r)
 	want("closed and empty", false)
+}
+
+func TestSocketCountsAsPipe(t *testing.T) {
+	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, w := os.NewFile(uintptr(ends[0]), "r"), os.NewFile(uintptr(ends[1]), "w")
+	defer r.Close()
+	defer w.Close()
+
+	w.WriteString("data")
+	unix.Shutdown(ends[1], unix.SHUT_WR)
+	_, withData := unaskedInput(r)
+	io.ReadAll(r)
+
+	if _, atEnd := unaskedInput(r); !withData || atEnd {
+		t.Errorf("isUnsent is %v with data, and %v at the end", withData, atEnd)
+	}
+}
+
+func TestWriteOnlyFileIsNoInput(t *testing.T) {
+	f, err := os.OpenFile(filepath.Join(t.TempDir(), "log"), os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	f.Truncate(3)
+
+	if contents, isUnsent := unaskedInput(f); contents != nil || isUnsent {
+		t.Errorf("it gives %v and %v", contents, isUnsent)
+	}
 }

@@ -63,6 +63,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		o.SetOptions(&req.Options)
 
 		jobflags.WarnOfUnknownZone(e, &req.Options)
+		o.keepInputOffTokenHosts(ctx, s, req)
 		if o.DryRun && o.reuser == nil {
 			*req.Task.Task() = b.Task
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)

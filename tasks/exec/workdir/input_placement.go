@@ -202,8 +202,9 @@ func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what s
 }
 
 // Stdin returns the attempt's standard input: a.Stdin if that is set, and otherwise the content
-// that the task specifies. Without either, it returns nil, or an unreadable file if the submitter has input that it didn't send. The caller must close the result if it
-// is an io.Closer. An error is a *process.Error, or the cause of ctx if that has ended.
+// that the task specifies. Without either, it returns nil, or an unreadable file if the submitter
+// has input that it didn't send. The caller must close the result if it is an io.Closer.
+// An error is a *process.Error, or the cause of ctx if that has ended.
 func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
 	c := a.Task.Stdin
 	if a.Task.StdinStream != "" {

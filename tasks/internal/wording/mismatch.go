@@ -217,7 +217,7 @@ func condition(m tasks.Mismatch) string {
 	case tasks.MismatchUndescribed:
 		return "yet to report its details"
 	case tasks.MismatchUntrusted:
-		return "untrusted, with only a worker token"
+		return "untrusted, with only a worker token" + inParentheses(m.Detail)
 	case tasks.MismatchTooOld:
 		return "too old for " + m.Needs
 
