@@ -49,6 +49,16 @@ CREDENTIAL = re.compile(
     re.IGNORECASE,
 )
 
+# These keys select data. But Azure has secrets such as COSMOS_PRIMARY_KEY, so
+# the value must also be shorter than a generated key.
+KEY_OF_DATA = re.compile(
+    r"(?<![A-Z])((SORT|PRIMARY|FOREIGN|UNIQUE|PARTITION|SHARD|RANGE|ROW|INDEX"
+    r"|GROUP|JOIN|MERGE|LOOKUP|CACHE|LABEL|METRIC)_?KEY"
+    r"|KEY_(COL(UMN)?S?|FIELDS?|NAME|PREFIX|SIZE|LENGTH|TYPE))(?![A-Z])",
+    re.IGNORECASE,
+)
+MIN_GENERATED_KEY_LENGTH = 20
+
 # A URL or a connection string may contain a password, whatever its name is.
 VALUE_WITH_CREDENTIAL = re.compile(
     r"://[^/\s]+@|(password|pwd|secret|token|key|sig)=|PRIVATE KEY",
@@ -172,6 +182,8 @@ def names_set_by(values: Iterable[str]) -> set[str]:
 
 
 def _is_credential(name: str, value: str) -> bool:
+    if len(value) < MIN_GENERATED_KEY_LENGTH:
+        name = KEY_OF_DATA.sub("", name)
     return bool(CREDENTIAL.search(name) or VALUE_WITH_CREDENTIAL.search(value))
 
 
