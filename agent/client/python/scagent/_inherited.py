@@ -61,5 +61,6 @@ def forget_reads() -> None:
 def _error(name: str) -> RuntimeError:
     return RuntimeError(
         f"{name} isn't sent to workers, because it looks like a credential. "
-        f'To send it, pass env=["{name}"].'
+        f'To send it, pass env=["{name}"]. '
+        f'If calls can do without it, pass env={{"{name}": ""}}.'
     )

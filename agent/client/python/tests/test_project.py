@@ -291,13 +291,28 @@ class VariablesTest(ProjectCase):
             with scagent.Executor(1, project=True) as pool:
                 for f in read, test, search, ignore:
                     error = pool.submit(f).exception()
-                    print(str(error).split()[-1] if error else "fine")
+                    print(str(error).split()[0] if error else "fine")
 
             with scagent.Executor(project=True, env=["API_KEY"]) as pool:
                 print(pool.submit(read).result())
         """)
-        key, store = 'env=["API_KEY"].', 'env=["STORE"].'
-        self.assertEqual(output.split(), [key, store, "fine", key, "sesame"])
+        want = ["API_KEY", "STORE", "fine", "API_KEY", "sesame"]
+        self.assertEqual(output.split(), want)
+
+    def test_module_can_be_imported_without_its_credential(self) -> None:
+        self.agent("n1")
+        self.env["API_KEY"] = "sesame"
+        self.write("p/model.py", "import os; KEY = os.environ['API_KEY']")
+
+        output = self.output("""
+            def read(): import model; return [model.KEY]
+            for env in {}, {"API_KEY": ""}:
+                with scagent.Executor(1, project=True, env=env) as pool:
+                    future = pool.submit(read)
+                    print(future.exception() or future.result())
+        """)
+        self.assertIn('pass env=["API_KEY"].', output)
+        self.assertIn("""pass env={"API_KEY": ""}.\n['']\n""", output)
 
     def test_without_a_project_a_named_one_gets_a_warning(self) -> None:
         self.write("p/model.py", "import os; SCALE = os.getenv('SCALE')")
