@@ -40,7 +40,7 @@ from ._script import check_guard
 from ._script_source import read_script
 from ._spool import File, Spool
 from ._submitter import Submitter, View
-from ._variables import Variables, names_set_by
+from ._variables import Variables, names_set_by, withheld_credentials
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
@@ -206,11 +206,14 @@ class Executor(Submitter):
                 if self._project and not (import_main or self._is_like_loky):
                     from ._replay_plan import Plan  # slow to import
 
-                    plan = Plan(codec, initializer)
+                    # With local=True, calls inherit the credentials anyway.
+                    withheld = {} if local else withheld_credentials(given)
+                    plan = Plan(codec, initializer, withheld)
                     steps.extend(plan.steps)
                     files.update(plan.files)
 
             words = flags_of(options) + further
+            given = values_of(words, "env", "secret-env")
             with codec.notices.reading_image(image):
                 bridge = _connect(
                     words, self._project, local, remedy, plan_replay
@@ -224,7 +227,6 @@ class Executor(Submitter):
         self._hash_seed = bridge.ready.get("hash_seed", "1")
         self._emptied: list[str] = bridge.ready.get("emptied", [])
 
-        given = values_of(words, "env", "secret-env")
         variables = Variables(
             given=names_set_by(given),
             inherited=dict(os.environ) if local else {},

@@ -7,6 +7,7 @@ import contextlib
 import dataclasses
 import functools
 import io
+import mmap
 import os
 import pickle
 import random
@@ -80,6 +81,14 @@ class Pickled(Opaque):
 
     name: str = ""  # the name, if the value is a callable
     has_generator: bool = False  # whether that callable has a random generator
+
+    # The segments of the functions and classes that the value refers to.
+    nested: set[str] = dataclasses.field(default_factory=set)
+
+    def contains(self, data: bytes) -> bool:
+        """Searches the pickle, whose files must not have been uploaded yet."""
+        segments = {*self.segments, *self.nested} - {_state.BUFFERS}
+        return any(_contains(segment, data) for segment in segments)
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise pickle.PicklingError(
@@ -283,6 +292,15 @@ def _files(segments: list[str]) -> Iterable[File]:
     return [s for s in segments if isinstance(s, File)]
 
 
+def _contains(segment: str, data: bytes) -> bool:
+    if not isinstance(segment, File):
+        return data in binascii.a2b_base64(segment)
+
+    with open(segment.path, "rb") as file:
+        with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as contents:
+            return contents.find(data) >= 0
+
+
 @dataclasses.dataclass
 class _Namespace:
     """Unpickles as the globals that the functions of a module share."""
@@ -373,6 +391,7 @@ class CallPickler(_Pickler):
         super().__init__(into.codec, versions, sink)
         self._files = into.files
         self._futures = into.futures
+        self._nested = into.nested
 
     def reducer_override(self, obj: Any) -> Any:
         if obj is _state.definition:
@@ -403,6 +422,7 @@ class CallPickler(_Pickler):
 
         if type(obj) is Definition:
             self._files.update(_files(obj.segments))
+            self._nested.update(obj.segments)
             return obj.__reduce__()
         return super().reducer_override(obj)
 

@@ -39,6 +39,7 @@ class Step(NamedTuple):
         problem: why it can't be taken, if the caller knows that already.
         trigger: a package whose import it waits for, to save the time.
         made_by: a module whose import makes the same change.
+        remedy: what the user can do about a problem.
     """
 
     label: str
@@ -47,6 +48,9 @@ class Step(NamedTuple):
     problem: str = ""
     trigger: str = ""
     made_by: str = ""
+    remedy: str = (
+        "Pass import_main=True, or make the change in an initializer."
+    )
 
 
 _failed: list[Step] = []
@@ -84,7 +88,7 @@ def check() -> None:
             raise RuntimeError(
                 f"Workers can't repeat the change that {step.label} makes to "
                 f"an imported module: {step.problem.rstrip('.')}. "
-                "Pass import_main=True, or make the change in an initializer."
+                f"{step.remedy}"
             )
 
 

@@ -42,15 +42,19 @@ class Plan:
     """The steps for an executor's processes, and the files that they need.
 
     There are no steps unless a script with a __main__ guard is running.
+    No step contains a value of withheld, which has credentials by their name.
     """
 
-    def __init__(self, codec: Codec, initializer: object) -> None:
+    def __init__(
+        self, codec: Codec, initializer: object, withheld: dict[str, bytes]
+    ) -> None:
         self.steps: list[Step] = []
         self.files: set[File] = set()
         if not script_file():
             return
 
         self._codec = codec
+        self._withheld = withheld
         self._initializer = initializer or object()
         self._analysis = Analysis(codec.modules.is_own)
         self._script = self._analysis.source("__main__")
@@ -264,6 +268,15 @@ class Plan:
 
     def _with_call(self, step: Step, *call: object) -> Step:
         pickled = self._codec.pickle(call)
+        for name, value in self._withheld.items():
+            if pickled.contains(value):
+                return step._replace(
+                    problem=f"it contains the value of {name}, which looks "
+                    "like a credential",
+                    remedy=f'To send it, pass env=["{name}"]. If calls can do '
+                    "without the change, move it under the __main__ guard.",
+                )
+
         self.files |= pickled.files
         return step._replace(segments=tuple(pickled.segments))
 

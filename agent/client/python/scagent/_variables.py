@@ -80,6 +80,9 @@ CACHE_OF_LIBRARY = re.compile(
     r"_(\w+_)?(CACHE|CACHE_DIR|CACHE_PATH|EXTENSIONS_DIR)|MPLCONFIGDIR"
 )
 
+# A shorter value may occur in ordinary data by chance.
+MIN_SEARCHED_LENGTH = 6
+
 _AT_IMPORT = dict(os.environ)
 
 
@@ -179,6 +182,22 @@ def names_set_by(values: Iterable[str]) -> set[str]:
         if not has_value:
             names.update(fnmatch.filter(os.environ, name.replace("[^", "[!")))
     return names
+
+
+def withheld_credentials(given: list[str]) -> dict[str, bytes]:
+    """Returns the inherited credentials that these -env values don't send.
+
+    It leaves out those that are too short to search for.
+    """
+    copied = names_set_by(word for word in given if "=" not in word)
+    literals = {word.partition("=")[2] for word in given}
+    return {
+        name: value.encode()
+        for name, value in _at_start().items()
+        if name not in copied and value not in literals
+        if len(value) >= MIN_SEARCHED_LENGTH and _is_credential(name, value)
+        if _may_travel(name, value) and not OF_LOGIN.fullmatch(name)
+    }
 
 
 def _is_credential(name: str, value: str) -> bool:

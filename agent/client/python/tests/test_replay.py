@@ -52,7 +52,7 @@ POOL = """
 if __name__ == "__main__":
     import logging
     logging.disable()
-    options = dict(project=True, local=True, env=["PYTHONPATH"], **OPTIONS)
+    options = dict(project=True, local=True, env=["PYTHONPATH"]) | OPTIONS
     with scagent.Pool(1, **options) as pool:
         try:
             print(pool.apply(look))
@@ -209,6 +209,27 @@ class ReplayTest(ProgramCase):
                 self.assertIn(REMEDY, output)
 
         self.assertEqual((self.dir / "work/log").read_text(), "x")
+
+    def test_inherited_credential_is_sent_only_if_given(self) -> None:
+        self.agent("n1")
+        self.env.update(API_TOKEN="sesame", DB_PASS="a", PWD=str(self.dir))
+        head = "import config\nT = os.environ['API_TOKEN']\n"
+        look = "\ndef look(): return config.SCALE"
+
+        for top, env in [
+            ("config.SCALE = T", []),
+            ("config.SCALE = T", {"API_TOKEN": ""}),
+            ("config.SCALE = bytes(1 << 20) + T.encode()", []),
+            ("config.SCALE = lambda: T", []),
+        ]:
+            with self.subTest(top=top, env=env):
+                options = f"dict(local=False, env={env})"
+                output = self.run_top("\n" + head + top + look, options)
+                self.assertIn('pass env=["API_TOKEN"]', output)
+
+        top = "\n" + head + "config.SCALE = T, 'a', os.environ['PWD']" + look
+        output = self.run_top(top, "dict(local=False, env=['API_TOKEN'])")
+        self.assertIn(str(("sesame", "a", str(self.dir))), output)
 
     def test_remedies_work(self) -> None:
         top = """
