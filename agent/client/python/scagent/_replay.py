@@ -111,6 +111,24 @@ def fill(place: Place, contents: Any) -> None:
         container.update(contents)
 
 
+def omit(step: Step, module: str, name: str) -> None:
+    """Removes a global that wasn't sent, so no call reads its old value."""
+    variables = vars(find(Place(module)))
+    variables.pop(name, None)
+    fallback = variables.get("__getattr__")
+
+    def get_missing(wanted: str) -> Any:
+        if wanted == name:
+            problem = f"{module}.{name} is large or can't be pickled"
+            _failed.append(step._replace(problem=problem))
+            check()
+        if fallback:
+            return fallback(wanted)
+        raise AttributeError(f"module {module!r} has no attribute {wanted!r}")
+
+    variables["__getattr__"] = get_missing
+
+
 def call(place: Place, argument: object) -> None:
     find(place)(argument)
 

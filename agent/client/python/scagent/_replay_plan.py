@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import ast
 import copy
+import functools
 import importlib
 import os
 import sys
@@ -27,15 +28,20 @@ from ._changes import Analysis, Change, Effects, Kind, state_accessors
 from ._pickling import Codec
 from ._program import running_line, script_file
 from ._replay import Place, Step
+from ._replay_reads import READS_ALL, names_read
 from ._replay_statement import as_function
 from ._scopes import MISSING, executed, is_a, is_guard, statements, value_at
 from ._settings import LIBRARIES
+from ._sink import Sink
 from ._spool import File
-from ._versions import globals_of
+from ._versions import BasePickler, globals_of
 
 SENDABLE = Kind.ASSIGNED, Kind.FILLED, Kind.SEEDED
 PLAIN = type(None), bool, int, float, complex, str, bytes
 UNSHARED = *PLAIN, tuple, types.ModuleType
+
+# A larger value is sent only if the user's code may read it.
+MAX_CHEAP_BYTES = 1 << 20
 
 
 class Plan:
@@ -221,7 +227,7 @@ class Plan:
         steps = []
         for change in dict.fromkeys(changes):
             try:
-                function, *args = _call_for(change)
+                function, *args = self._omission(change) or _call_for(change)
                 if args[-1] is MISSING:  # the assignment was skipped
                     continue
                 ready = self._with_call(step, function, *args)
@@ -234,6 +240,30 @@ class Plan:
         self.steps += steps
         self._values += steps
         return True
+
+    def _omission(self, change: Change) -> tuple[Any, ...] | None:
+        """Returns a call of _replay.omit for a costly and unread global."""
+        module, path = change.place
+        if len(path) != 1 or not self._is_own(module):
+            return None
+
+        # A container that has other references may be read under their names.
+        variables = vars(sys.modules[module])
+        name = path[0]
+        if change.kind is Kind.FILLED and sys.getrefcount(variables[name]) > 2:
+            return None
+
+        if _is_cheap(variables.get(name)):
+            return None
+        if self._names_read & {name, *READS_ALL}:
+            return None
+        return _replay.omit, Step("the script", (module,)), module, name
+
+    @functools.cached_property
+    def _names_read(self) -> set[str]:
+        own = filter(self._is_own, list(sys.modules))
+        trees = [self._analysis.source(module).tree for module in own]
+        return names_read(self._script.tree, trees)
 
     def _add_rerun(self, node: ast.stmt, effects: Effects, step: Step) -> None:
         try:
@@ -285,6 +315,16 @@ def _changed_modules(changes: list[Change]) -> tuple[str, ...]:
     if any(change.kind is Kind.ANYWHERE for change in changes):
         return ("sys",)
     return tuple({change.place.module for change in changes})
+
+
+def _is_cheap(value: object) -> bool:
+    """Reports whether a value has a small pickle."""
+    sink = Sink(MAX_CHEAP_BYTES)
+    try:
+        BasePickler(sink, buffer_callback=sink.offer).dump(value)
+    except Exception:  # including Overflow
+        return False
+    return True
 
 
 def _call_for(change: Change) -> tuple[Any, ...]:

@@ -231,6 +231,32 @@ class ReplayTest(ProgramCase):
         output = self.run_top(top, "dict(local=False, env=['API_TOKEN'])")
         self.assertIn(str(("sesame", "a", str(self.dir))), output)
 
+    def test_costly_value_matters_only_if_code_may_read_it(self) -> None:
+        data = """
+            CACHE = {}
+            out = None
+            def load():
+                global out
+                out = open("log", "a")
+                CACHE["a"] = bytes(2 << 20)
+            def square(x): return x * x
+        """
+        unsent = "data.CACHE is large or can't be pickled"
+        for more, result, want in [
+            ("", "data.square(3)", "^9$"),
+            ("", "getattr(data, 'cache'.upper(), 0)", unsent),
+            ("", "len(data.CACHE)", "^1$"),
+            ("def size(): return len(CACHE)", "data.size()", "^1$"),
+            ("CACHE = ALIAS = {}", "len(data.ALIAS)", "^1$"),
+            ("", "data.out is None", "opens a file"),
+            ("", "vars(data).get('OUT'.lower())", "opens a file"),
+        ]:
+            with self.subTest(result):
+                self.write("work/data.py", textwrap.dedent(data) + more)
+                look = f"def look(): return {result}"
+                top = f"\nimport data\ndata.load()\n{look}"
+                self.assertRegex(self.run_top(top), want)
+
     def test_remedies_work(self) -> None:
         top = """
             import library
