@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -65,8 +66,7 @@ func (a *Agent) replicaNodes(ctx context.Context, t *tasks.Task) (nodes []string
 
 // submitAmongReplicas is like submitDetached, but returns a replica's job if that has the key.
 func (a *Agent) submitAmongReplicas(ctx context.Context, req api.SubmitRequest, o *tasks.JobOptions) (api.Submitted, error) {
-	isForOwnHost := slices.Equal(o.Target.On, []string{a.name})
-	if o.Key == "" || isForOwnHost {
+	if o.Key == "" {
 		return a.submitDetached(ctx, req)
 	}
 
@@ -79,9 +79,12 @@ func (a *Agent) submitAmongReplicas(ctx context.Context, req api.SubmitRequest, 
 		return a.submitDetached(ctx, req)
 	}
 
-	deadline, _ := ctx.Deadline()
 	q := replicas.Question{Program: a.document.Program, Key: o.Key, Line: t.Line()}
-	found, release, err := a.claims.Claim(ctx, q, nodes, patienceBefore(deadline, siblingPatience))
+	if slices.Equal(o.Target.On, []string{a.name}) {
+		q.Host = a.name
+	}
+
+	found, release, err := a.claims.Claim(ctx, q, nodes)
 	if err != nil {
 		return api.Submitted{}, err
 	}
@@ -110,7 +113,7 @@ func (a *Agent) claimRun(ctx context.Context, s *tasks.Submission, since time.Ti
 	}
 
 	q := replicas.Question{Program: program.document.Program, Key: s.Options.Key, Line: s.Task.Line(), Schedule: s.Options.Name}
-	found, release, err := program.claims.Claim(ctx, q, nodes, siblingPatience)
+	found, release, err := program.claims.Claim(ctx, q, nodes)
 
 	hasRun := func(other replicas.Answer) bool { return other.Running || other.LastRun.After(since) }
 	if slices.ContainsFunc(found, hasRun) {
@@ -144,7 +147,7 @@ func (a *Agent) serveReplica(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	if isReplica := q.Program != "" && q.Program == a.document.Program; !isReplica && a.term == nil {
+	if isReplica := q.Program != "" && q.Program == cmp.Or(a.host, a).document.Program; !isReplica && a.term == nil {
 		membercall.Answer(w, replicas.Answer{})
 		return
 	}
@@ -152,20 +155,45 @@ func (a *Agent) serveReplica(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), replicas.BusyAfter)
 	defer cancel()
 
+	answer := replicas.Answer{Busy: true}
 	if a.awaitStart(ctx) == nil && a.claims.Settle(ctx, q) {
-		membercall.Answer(w, a.answerReplica(&q))
-	} else {
-		membercall.Answer(w, replicas.Answer{Busy: ctx.Err() != nil})
+		answer = a.answerReplica(ctx, q)
 	}
+
+	if err := a.running(); errors.Is(err, ErrClosed) { // its master may have closed first
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	membercall.Answer(w, answer)
 }
 
-func (a *Agent) answerReplica(q *replicas.Question) replicas.Answer {
-	for _, owner := range a.siblings.agentsOr(a) {
-		job, isHeld := owner.master.JobWithKey(q.Key)
-		isSameWork := job.Line == q.Line || job.Line == "" // only the key of a removed job remains
-		if isHeld && isSameWork && job.Schedule == q.Schedule {
-			return replicas.Answer{Job: job.ID, LastRun: job.LastRun, Running: job.LastRunIsOpen}
+// answerReplica looks for the job in the agent that stores this host's keys. While one copy of the
+// program takes them over from another, the answer is Busy.
+func (a *Agent) answerReplica(ctx context.Context, q replicas.Question) replicas.Answer {
+	if a.siblings != nil && !q.IsRelayed {
+		holder, err := a.siblings.keyOwner(ctx, q.Key)
+		if err != nil {
+			return replicas.Answer{Busy: true}
+		}
+
+		if holder != "" {
+			q.IsRelayed = true
+			answer, err := a.askReplica(ctx, holder, q)
+
+			var rejected *api.Error
+			lacksRoute := errors.As(err, &rejected) && rejected.Status == http.StatusNotFound
+			answer.Busy = answer.Busy || err != nil && !lacksRoute
+			return answer
 		}
 	}
-	return replicas.Answer{Forwards: a.siblings.forwardsKeys()}
+
+	job, isHeld := a.master.JobWithKey(q.Key)
+	isSameWork := job.Line == q.Line || job.Line == "" // only the key of a removed job remains
+	if !isHeld || !isSameWork || job.Schedule != q.Schedule {
+		return replicas.Answer{}
+	}
+	if q.Host != "" && !slices.Equal(a.master.NamedWorkers(job.ID), []string{q.Host}) {
+		return replicas.Answer{}
+	}
+	return replicas.Answer{Job: job.ID, LastRun: job.LastRun, Running: job.LastRunIsOpen}
 }

@@ -242,16 +242,6 @@ func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err e
 	return node, nil
 }
 
-// forwardsKeys reports whether another copy stores this agent's jobs with keys. s may be nil.
-func (s *siblings) forwardsKeys() bool {
-	if s == nil {
-		return false
-	}
-
-	keys, _ := s.findKeys()
-	return keys.Path != s.a.home.StateDir
-}
-
 // earlierHolder returns the agent in this process that stores key outside the keys directory, or
 // nil. Such keys were stored when each directory had its own.
 func (s *siblings) earlierHolder(key string, keys home.ProgramDir) (holder *Agent) {

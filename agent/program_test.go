@@ -253,6 +253,27 @@ func TestWaitRightAfterStartOutlastsSlowTakeover(t *testing.T) {
 	})
 }
 
+func TestReplicaFindsKeysWhileCopyTakesThemOver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		old := h.start("shop")
+		job := old.enqueue(t, "ann", "remind/ann", 0)
+		next := h.start("shop")
+
+		elsewhere := h.deploy(deployment{name: "other", configure: func(cfg *agent.Config) {
+			cfg.StateDir = t.TempDir()
+			cfg.Join = []string{next.Self().AddrPort.String()}
+		}})
+		time.Sleep(10*time.Second + 100*time.Millisecond)
+
+		old.stop(t)
+		if again := elsewhere.enqueue(t, "ann", "remind/ann", 0); again.ID != job.ID {
+			t.Errorf("the replica got the job %v, want %v", again.ID, job.ID)
+		}
+	})
+}
+
 func TestStopWarnsOfJobsThatNothingWillRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -66,3 +66,12 @@ func (m *Master) OpenKeys() (keys []string) {
 	}
 	return keys
 }
+
+// NamedWorkers returns the workers that the target of a stored run names, or nil if it is unknown.
+func (m *Master) NamedWorkers(run tasks.ID) []string {
+	rec, err := m.archive.Submission(run)
+	if err != nil {
+		return nil
+	}
+	return rec.Target.GivenNames()
+}

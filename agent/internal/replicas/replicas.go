@@ -27,6 +27,10 @@ const (
 	AnswerTimeout = 2 * time.Second
 	// BusyAfter is how long a replica holds back its answer before it says that it is busy.
 	BusyAfter = AnswerTimeout / 2
+
+	// maxBusy is how long a replica may stay busy before it counts as having nothing.
+	maxBusy   = 20 * time.Second
+	busyPause = 20 * time.Millisecond
 )
 
 // Question asks a node for its job with a key.
@@ -36,6 +40,11 @@ type Question struct {
 	Line     string `json:"line"`               // the job's tasks.Task.Line
 	Schedule string `json:"schedule,omitempty"` // a schedule's job name, which ends with a digest of its definition
 	Claimant string `json:"claimant,omitempty"` // the asking node, if it claims the key
+
+	// Host is set for a job that a replica runs on its own host. Only a job for the same host counts.
+	Host string `json:"host,omitempty"`
+	// IsRelayed is true if a replica passes the question to the copy that stores its keys.
+	IsRelayed bool `json:"relayed,omitempty"`
 }
 
 // Answer describes the job that a Question asks for.
@@ -46,8 +55,6 @@ type Answer struct {
 
 	// Busy means that the node doesn't know yet, and must be asked again.
 	Busy bool `json:"busy,omitempty"`
-	// Forwards is true if the node hands its jobs with keys to another replica.
-	Forwards bool `json:"forwards,omitempty"`
 }
 
 // Claims holds the keys that one replica is claiming.
@@ -66,11 +73,11 @@ type claim struct {
 	isGranted, hasYielded bool
 }
 
-// Claim asks nodes the question q, for at most patience, and returns the answers that name a job,
+// Claim asks nodes the question q, and returns the answers that name a job,
 // the oldest job first. Until release is called, none of the nodes gets past its own Claim of that
 // key.
-func (c *Claims) Claim(ctx context.Context, q Question, nodes []string, patience time.Duration) (found []Answer, release func(), err error) {
-	asking, cancel := context.WithTimeout(ctx, patience)
+func (c *Claims) Claim(ctx context.Context, q Question, nodes []string) (found []Answer, release func(), err error) {
+	asking, cancel := context.WithTimeout(ctx, maxBusy)
 	defer cancel()
 
 	q.Claimant = c.Node
@@ -80,13 +87,7 @@ func (c *Claims) Claim(ctx context.Context, q Question, nodes []string, patience
 			return nil, nil, err
 		}
 
-		// A forwarded job may have arrived at one node just after it answered, and before the
-		// forwarding node did.
-		found, isForwarded := c.askAll(asking, q, nodes)
-		if isForwarded && len(found) == 0 {
-			found, _ = c.askAll(asking, q, nodes)
-		}
-
+		found = c.askAll(asking, q, nodes)
 		if ctx.Err() == nil && c.grant(own) {
 			return found, func() { c.end(q.Key, own) }, nil
 		}
@@ -132,7 +133,7 @@ func (c *Claims) end(key string, own *claim) {
 	close(own.ended)
 }
 
-func (c *Claims) askAll(ctx context.Context, q Question, nodes []string) (found []Answer, isForwarded bool) {
+func (c *Claims) askAll(ctx context.Context, q Question, nodes []string) []Answer {
 	answers := make([]Answer, len(nodes))
 
 	var asking sync.WaitGroup
@@ -141,10 +142,9 @@ func (c *Claims) askAll(ctx context.Context, q Question, nodes []string) (found 
 	}
 	asking.Wait()
 
-	isForwarded = slices.ContainsFunc(answers, func(a Answer) bool { return a.Forwards })
-	found = slices.DeleteFunc(answers, func(a Answer) bool { return a.Job.IsZero() })
+	found := slices.DeleteFunc(answers, func(a Answer) bool { return a.Job.IsZero() })
 	slices.SortFunc(found, func(a, b Answer) int { return a.Job.Compare(b.Job) })
-	return found, isForwarded
+	return found
 }
 
 func (c *Claims) askUntilKnown(ctx context.Context, node string, q Question) Answer {
@@ -156,6 +156,7 @@ func (c *Claims) askUntilKnown(ctx context.Context, node string, q Question) Ans
 		if !answer.Busy {
 			return answer
 		}
+		wake.Wait(ctx, time.After(busyPause))
 	}
 	return Answer{}
 }

@@ -3,6 +3,8 @@
 package scenarios
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -85,6 +87,15 @@ func TestKeysThatReplicasDoNotShare(t *testing.T) {
 		}
 		if agentlab.Enqueue(t, p.Agent(2), nap, 1, tasks.JobOptions{Key: "k", Target: tasks.On("n2")}).Duplicate {
 			t.Error("a job for the replica's own host was left to another host")
+		}
+
+		pinned := tasks.JobOptions{Key: "pinned", Target: tasks.On("n2")}
+		agentlab.Enqueue(t, p.Agent(1), nap, 1, pinned)
+		for _, state := range []string{"open", "finished"} {
+			if !agentlab.Enqueue(t, p.Agent(2), nap, 1, pinned).Duplicate {
+				t.Errorf("n2 repeated another replica's %s job for n2", state)
+			}
+			time.Sleep(time.Minute)
 		}
 	})
 }
@@ -206,6 +217,20 @@ func TestNewReplicaOfOpenPoolWaitsForItsSeed(t *testing.T) {
 		second := agentlab.Enqueue(t, c.Agent(c.Add(t)), agentlab.Add, agentlab.Pair{}, tasks.JobOptions{Key: "k"})
 		if second.ID != first.ID {
 			t.Errorf("the new replica got the job %v, want %v", second.ID, first.ID)
+		}
+	})
+}
+
+func TestShortDeadlineDoesNotSkipSlowReplicas(t *testing.T) {
+	amongReplicas(t, func(t *testing.T, p *agentlab.KeptPool) {
+		agentlab.Enqueue(t, p.Agent(1), nap, 1, tasks.JobOptions{Key: "k"})
+		time.Sleep(time.Minute)
+		p.Delay(100 * time.Millisecond)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := nap.Enqueue(ctx, p.Agent(2), 1, tasks.JobOptions{Key: "k"}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Enqueue = %v, want the context's error", err)
 		}
 	})
 }
