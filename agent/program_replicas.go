@@ -81,7 +81,7 @@ func (a *Agent) submitAmongReplicas(ctx context.Context, req api.SubmitRequest, 
 
 	q := replicas.Question{Program: a.document.Program, Key: o.Key, Line: t.Line()}
 	if slices.Equal(o.Target.On, []string{a.name}) {
-		q.Host = a.name
+		q.Where = req.Target.Where
 	}
 
 	found, release, err := a.claims.Claim(ctx, q, nodes)
@@ -192,7 +192,7 @@ func (a *Agent) answerReplica(ctx context.Context, q replicas.Question) replicas
 	if !isHeld || !isSameWork || job.Schedule != q.Schedule {
 		return replicas.Answer{}
 	}
-	if q.Host != "" && !slices.Equal(a.master.NamedWorkers(job.ID), []string{q.Host}) {
+	if q.Where != "" && a.master.QueryOf(job.ID) != q.Where {
 		return replicas.Answer{}
 	}
 	return replicas.Answer{Job: job.ID, LastRun: job.LastRun, Running: job.LastRunIsOpen}

@@ -67,11 +67,11 @@ func (m *Master) OpenKeys() (keys []string) {
 	return keys
 }
 
-// NamedWorkers returns the workers that the target of a stored run names, or nil if it is unknown.
-func (m *Master) NamedWorkers(run tasks.ID) []string {
+// QueryOf returns the Target.Where of a stored run, or "" if it is unknown.
+func (m *Master) QueryOf(run tasks.ID) string {
 	rec, err := m.archive.Submission(run)
 	if err != nil {
-		return nil
+		return ""
 	}
-	return rec.Target.GivenNames()
+	return rec.Target.Where
 }

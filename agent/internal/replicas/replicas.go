@@ -41,8 +41,9 @@ type Question struct {
 	Schedule string `json:"schedule,omitempty"` // a schedule's job name, which ends with a digest of its definition
 	Claimant string `json:"claimant,omitempty"` // the asking node, if it claims the key
 
-	// Host is set for a job that a replica runs on its own host. Only a job for the same host counts.
-	Host string `json:"host,omitempty"`
+	// Where is the target of a job that a replica runs on its own host. Only a job with the same
+	// target counts then.
+	Where string `json:"where,omitempty"`
 	// IsRelayed is true if a replica passes the question to the copy that stores its keys.
 	IsRelayed bool `json:"relayed,omitempty"`
 }

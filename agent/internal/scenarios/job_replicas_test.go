@@ -22,7 +22,7 @@ import (
 // amongReplicas runs a test in a pool where n1 to n3 are replicas, and n4 is another program.
 func amongReplicas(t *testing.T, test func(t *testing.T, p *agentlab.KeptPool)) {
 	t.Parallel()
-	agentlab.InKeptPool(t, 4, test, func(i int, cfg *agent.Config) {
+	agentlab.InKeptPool(t, 4, test, agenttest.KeepState(t), func(i int, cfg *agent.Config) {
 		cfg.Roles = []membership.Role{membership.RoleMaster, membership.RoleWorker}
 		cfg.Program = "shop"
 		if i == 4 {

@@ -354,8 +354,9 @@ func TestRestoredFileGetsPresentTime(t *testing.T) {
 		must(os.Remove("b"))
 		time.Sleep(time.Minute)
 
+		must(os.WriteFile("before", nil, 0o600)) // shows the file system's clock
 		w.wantRuns("", line)
-		if age := time.Since(value(os.Stat("b")).ModTime()); age.Abs() > 10*time.Second {
+		if age := value(os.Stat("before")).ModTime().Sub(value(os.Stat("b")).ModTime()); age > 0 {
 			t.Errorf("the file is %v old, want it new", age)
 		}
 	})
