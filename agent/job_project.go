@@ -26,6 +26,10 @@ func (s *jobSender) addProject(p *Project, shared *taskbuild.Shared) (err error)
 		return fmt.Errorf("%w: Project: %w", tasks.ErrBadTask, err)
 	}
 
+	if err := projectdir.SetCacheDirs(context.Background(), s.project, p.CacheDirs); err != nil {
+		return fmt.Errorf("%w: Project.CacheDirs: %w", tasks.ErrBadTask, err)
+	}
+
 	shared.Task.Project = s.project
 	shared.Project = &taskbuild.Project{MaxBytes: p.MaxBytes, KeepsChanges: true}
 	return nil

@@ -65,6 +65,9 @@ type Project struct {
 	// MaxBytes limits the size of the project. If it is set, it also limits the size of each task's
 	// changes. Default: 2 GiB.
 	MaxBytes int64
+	// CacheDirs lists directories that stay on the worker, like the flag -cache-dir. They are relative
+	// to Dir. Tasks that share one take turns, so it is meant for jobs with a single task.
+	CacheDirs []string
 }
 
 // File is a local file or directory to upload into a task's work directory.

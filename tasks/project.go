@@ -31,6 +31,10 @@ type Project struct {
 	// Programs lists directories in the project that are put at the front of the task's PATH.
 	Programs []string `json:"programs,omitempty"`
 
+	// CacheDirs lists the directories that stay on the worker for the project's next task. They are
+	// neither uploaded nor returned, except for files that match an output pattern.
+	CacheDirs []string `json:"cache_dirs,omitempty" codec:",omitempty"`
+
 	// Umask is the submitter's umask, in octal, and may be empty. Workers apply it if they mount
 	// the copy at Path.
 	Umask string `json:"umask,omitempty"`
@@ -77,7 +81,7 @@ func (p *Project) converted(convert func(string) string) Project {
 		*text = convert(*text)
 	}
 
-	for _, list := range []*[]string{&c.Programs, &c.Logs, &c.OwnRepositories, &c.RebuiltRepositories} {
+	for _, list := range []*[]string{&c.Programs, &c.CacheDirs, &c.Logs, &c.OwnRepositories, &c.RebuiltRepositories} {
 		*list = slices.Clone(*list)
 		for i, text := range *list {
 			(*list)[i] = convert(text)
@@ -129,11 +133,46 @@ func (t *Task) checkProject() error {
 		}
 	}
 
+	if err := t.checkCacheDirs(); err != nil {
+		return err
+	}
 	if why := t.whyNoProject(); why != "" {
 		return bad("-project %s", why)
 	}
 	return nil
 }
+
+func (t *Task) checkCacheDirs() error {
+	dirs := t.Project.CacheDirs
+	if len(dirs) > 0 && t.Callee != nil {
+		return bad("-cache-dir works only with commands, not with calls of functions")
+	}
+
+	for i, dir := range dirs {
+		if err := t.Project.CheckCacheDir(dir); err != nil {
+			return bad("-cache-dir: %v", err)
+		}
+		for _, other := range dirs[:i] {
+			if isAtOrBelow(dir, other) || isAtOrBelow(other, dir) {
+				return bad("-cache-dir: %.80q and %.80q overlap; hint: name only the outer directory", other, dir)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckCacheDir is for scagent's own use. It returns an error if dir can't be one of p.CacheDirs.
+func (p *Project) CheckCacheDir(dir string) error {
+	switch {
+	case dir == "." || isAtOrBelow(p.Start, dir):
+		return fmt.Errorf("%.80q contains the directory in which the task starts; hint: name a directory below it", dir)
+	case slices.Contains(strings.Split(dir, "/"), ".git"):
+		return fmt.Errorf("%.80q belongs to a git repository", dir)
+	}
+	return CheckPath(dir)
+}
+
+func isAtOrBelow(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
 
 // whyNoProject says which part of t can't be combined with a project, in words that follow
 // "-project". It returns "" if there is no conflict.

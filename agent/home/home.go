@@ -227,6 +227,7 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //	spools                    the output of attempts whose results no master has acknowledged
 //	env, images, git/mirrors  cached directories: setups, image layers and mirrors of repositories
 //	homes                     cached directories: the caches that project tasks keep in HOME
+//	cache-dirs                cached directories: the -cache-dir directories of projects
 //	git/home                  git's home directory, with its configuration
 //	work/agent-N              the work directories of one start, including those kept by -keep-failed and
 //	                          idle ones in laid-out. The file .brood identifies their processes after a crash

@@ -102,8 +102,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	awaitsPath := report.Step != "" && report.Phase == tasks.PhasePath
 	m.sched.SetAside(a.seat, awaitsPath)
 	if awaitsPath {
-		text := a.worker().Info.Name + " " + report.Step + "; hint: to run both at once, leave that file out with -exclude"
-		a.t.run.noticeLocked("turns "+a.worker().ID, text)
+		a.t.run.noticeLocked("turns "+a.worker().ID, a.worker().Info.Name+" "+report.Step)
 	}
 
 	p := a.preparation()

@@ -86,7 +86,7 @@ func (s *Scheduler) placeLone(t *Task) (chosen, passedOver *Worker) {
 	if chosen == nil {
 		chosen = own
 	}
-	if chosen = s.preferHolder(t, chosen); chosen != own {
+	if chosen = s.preferCacheDirs(t, s.preferHolder(t, chosen), others); chosen != own {
 		return chosen, nil
 	}
 	return own, passedOver
@@ -95,6 +95,7 @@ func (s *Scheduler) placeLone(t *Task) (chosen, passedOver *Worker) {
 // assignLone gives t to the worker that placeLone has chosen.
 func (s *Scheduler) assignLone(t *Task, w, passedOver *Worker) {
 	t = s.choose(t, w)
+	s.noteCacheDirs(t, w)
 	s.explainKeeping(t, w, passedOver)
 	s.assign(t, w)
 }
@@ -137,6 +138,7 @@ func (s *Scheduler) offerElsewhere(t *Task, w *Worker) bool {
 	case best == nil:
 		return false
 	case best == w:
+		s.noteCacheDirs(t, w)
 		s.explainKeeping(t, w, passedOver)
 		return false
 	case !best.hasFreeSlots(t.Class) || s.next(best, false) != t:

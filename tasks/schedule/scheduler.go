@@ -20,6 +20,8 @@ type Scheduler struct {
 	FilesOf func(*Task) *Files
 	Hints   *holdings.Table
 
+	cacheDirHosts map[string]string // by cacheDirsOf, the ID of the worker that last got such a task
+
 	now        time.Time // the time passed to the last call of Actions
 	actions    []Action  // decisions that Actions hasn't yielded yet
 	dueClasses []*Class  // classes whose tasks may be able to get a worker

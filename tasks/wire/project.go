@@ -48,3 +48,18 @@ func (d *decoder) repositories(p *tasks.Project) {
 	p.OwnRepositories = d.texts()
 	p.RebuiltRepositories = d.texts()
 }
+
+func cacheDirsField(b []byte, p *tasks.Project) []byte {
+	if p == nil || len(p.CacheDirs) == 0 {
+		return b
+	}
+	return appendBytes(append(b, fieldCacheDirs), appendTexts(nil, p.CacheDirs))
+}
+
+func (d *decoder) cacheDirs(p *tasks.Project) {
+	if p == nil {
+		d.fail()
+		return
+	}
+	p.CacheDirs = d.texts()
+}

@@ -210,6 +210,7 @@ const (
 	fieldSavedNames   = 83
 	fieldDepth        = 84
 	fieldRepositories = 85
+	fieldCacheDirs    = 86
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.

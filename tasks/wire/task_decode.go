@@ -166,6 +166,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Project = d.project()
 	case fieldRepositories:
 		d.repositories(t.Project)
+	case fieldCacheDirs:
+		d.cacheDirs(t.Project)
 	case fieldSnapshot:
 		d.markSnapshot(t.Image)
 	case fieldImageConfig:

@@ -126,7 +126,8 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 	if t.Depth > 0 {
 		b = appendBytes(append(b, fieldDepth), binary.AppendUvarint(nil, uint64(t.Depth)))
 	}
-	return repositoriesField(b, t.Project)
+	b = repositoriesField(b, t.Project)
+	return cacheDirsField(b, t.Project)
 }
 
 func textField(b []byte, field byte, s string) []byte {

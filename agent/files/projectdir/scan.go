@@ -292,7 +292,7 @@ func isAmong(info fs.FileInfo, files []fs.FileInfo) bool {
 }
 
 func (s *scanner) neverTravels(name string, info fs.FileInfo) bool {
-	if info.Name() == project.BytecodeCache {
+	if info.Name() == project.BytecodeCache || slices.Contains(s.Project.CacheDirs, name) {
 		return true
 	}
 	if info.IsDir() {

@@ -16,7 +16,7 @@ import (
 // openCaches creates r.Images, r.Environments, and the caches that tools keep in a task's HOME. It
 // adds the last two to r.Work.
 func (r *Runners) openCaches(cfg *Config) {
-	r.Work.HomeCaches = workdir.NewHomeCaches(cfg.Home.Path("homes"), cfg.Budget, cfg.Logger)
+	r.Work.HomeCaches = workdir.NewHomeCaches(cfg.Home.Path("homes"), cfg.Home.Path("cache-dirs"), cfg.Budget, cfg.Logger)
 
 	r.Images = rootfs.New(rootfs.Config{
 		Dir:       cfg.Home.Path("images"),

@@ -12,7 +12,7 @@ import (
 // repeatableFlags are the flags of submit and map whose values on the command line are added to
 // those in the -options file, instead of replacing them.
 var repeatableFlags = []string{
-	"a", "after", "after-any", "checkpoint", "discard", "env", "except", "exclude", "image-exclude", "image-in", "in", "limit", "mount", "need",
+	"a", "after", "after-any", "cache-dir", "checkpoint", "discard", "env", "except", "exclude", "image-exclude", "image-in", "in", "limit", "mount", "need",
 	"on", "out", "out-always", "out-temp", "post", "pre", "secret-env", "setup-in",
 }
 

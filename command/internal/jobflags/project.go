@@ -1,6 +1,7 @@
 package jobflags
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +29,7 @@ type ProjectOptions struct {
 	projectMax  cmdflag.SizeValue
 	always      bool
 	discard     []string
+	cacheDirs   []string
 
 	located    *tasks.Project // set by LocateProject
 	ownOutputs []fs.FileInfo
@@ -46,6 +48,11 @@ func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.Bool(&o.Local.Private, "local", "run on this host without a pool, using a private agent inside this process")
 }
 
+// CacheDirFlag defines -cache-dir, which only single commands have. Call it right after ProjectFlags.
+func (o *Job) CacheDirFlag(f *cmdflag.Set) {
+	f.List(&o.cacheDirs, "cache-dir", "with -project, leave `DIR`, such as target or node_modules, on the worker for the next job instead of copying it; -out can name files in it (repeatable)")
+}
+
 // HasProject reports whether -project was given or implied.
 func (o *ProjectOptions) HasProject() bool { return o.project || o.projectRoot != "" }
 
@@ -60,6 +67,8 @@ func (o *Job) checkProject() error {
 		return errors.New("-always needs -project; hint: without a project, use -out-always")
 	case !o.HasProject() && len(o.discard) > 0:
 		return errors.New("-discard needs -project; note: without a project, only -out files are downloaded")
+	case !o.HasProject() && len(o.cacheDirs) > 0:
+		return errors.New("-cache-dir needs -project")
 	case !o.HasProject():
 		return o.outsideErr
 	case o.projectMax <= 0:
@@ -124,6 +133,9 @@ func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
 	p, err := projectdir.Locate(".", o.projectRoot)
 	if err != nil {
 		return cmdutil.UsageError{Err: fmt.Errorf("%s: %w", o.Flags.Given("project-root", "project")[0], err)}
+	}
+	if err := projectdir.SetCacheDirs(context.Background(), p, o.cacheDirs); err != nil {
+		return cmdutil.UsageError{Err: fmt.Errorf("-cache-dir: %w", err)}
 	}
 	if o.ImageName() == "" { // programs of this host are unlikely to run in an image
 		p.Programs = projectdir.ProgramsIn(p, e.Getenv("PATH"))

@@ -17,7 +17,6 @@ import (
 // makeInCache imitates make with a build directory in ~/.cache. It copies a source there if that is newer than its
 // copy, and prints the copy.
 func makeInCache(spec *process.Spec, name string) error {
-	source := filepath.Join(spec.Dir, name)
 	var product string
 	for _, entry := range spec.Env {
 		if home, found := strings.CutPrefix(entry, "HOME="); found {
@@ -25,6 +24,11 @@ func makeInCache(spec *process.Spec, name string) error {
 		}
 	}
 
+	return makeProduct(spec, name, product)
+}
+
+func makeProduct(spec *process.Spec, name, product string) error {
+	source := filepath.Join(spec.Dir, name)
 	sourceInfo, err := os.Stat(source)
 	if err != nil {
 		return err

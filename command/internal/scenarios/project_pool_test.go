@@ -105,6 +105,8 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 			}
 		case "make":
 			err = makeInCache(spec, operand)
+		case "compile":
+			err = makeProduct(spec, operand, filepath.Join(spec.Dir, "target", operand))
 		case "hang":
 			<-ctx.Done()
 			return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)

@@ -40,6 +40,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Mixed = false // flags after the first operand belong to the task
 
 	o.ProjectFlags(f)
+	o.CacheDirFlag(f)
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run the shell command `LINE` on the worker")

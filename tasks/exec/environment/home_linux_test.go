@@ -76,7 +76,7 @@ func newProjectWorker(t *testing.T, kind workerKind) *projectWorker {
 
 func (w *projectWorker) start() {
 	w.budget = budget.New(budget.Config{Dir: w.state, Bytes: 1 << 30})
-	w.work = workdir.Config{Root: w.state + "/work", HomeCaches: workdir.NewHomeCaches(w.state+"/homes", w.budget, nil)}
+	w.work = workdir.Config{Root: w.state + "/work", HomeCaches: workdir.NewHomeCaches(w.state+"/homes", w.state+"/cache-dirs", w.budget, nil)}
 	if w.kind.otherUser && suite.Has(suite.OtherUsers) {
 		w.work.User = &process.User{Name: "nobody", UID: 65534, GID: 65534}
 	}

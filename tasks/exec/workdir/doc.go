@@ -66,7 +66,7 @@
 //	input       placing and listing inputs
 //	output      matching, collecting and packing outputs; hints about missing ones
 //	checkpoint  restoring and copying checkpoints; results of earlier attempts
-//	project     a copy of the submitter's directory: its path, its parts, and its changes
+//	project     a copy of the submitter's directory: its path, parts, changes and cache directories
 //	resident    the directory of a process that serves many calls
 //	view        prepared files below the inputs
 //	spares      directories that attempts use in turn

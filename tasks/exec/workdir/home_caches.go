@@ -37,6 +37,9 @@ type homeCaches struct {
 	dirs  *dircache.Cache
 	times timePlans
 
+	projectDirs *dircache.Cache // see project_cachedirs.go
+	turns       cacheTurns
+
 	// mu guards uses. It is also held while the links to shared caches are made or removed.
 	mu   sync.Mutex
 	uses map[string]*entryUse // by the directory of the project's entry
@@ -50,13 +53,14 @@ type entryUse struct {
 }
 
 // NewHomeCaches returns the value of Config.HomeCaches. The user of the tasks must be able to reach dir.
+// projectDirs is where projects' cache directories are stored, on the same file system as Config.Root.
 // The result is nil on Windows, where links need a privilege.
-func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCaches {
+func NewHomeCaches(dir, projectDirs string, b *budget.Budget, logger *slog.Logger) *HomeCaches {
 	if runtime.GOOS == "windows" {
 		return nil
 	}
 
-	dirs := dircache.New(dircache.Config{
+	homes := dircache.Config{
 		Dir:       dir,
 		Kind:      budget.Home,
 		Budget:    b,
@@ -64,14 +68,21 @@ func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCache
 		NoSync:    true,
 		RemoveAll: RemoveAll,
 		Logger:    logger,
-	})
-	return &HomeCaches{&homeCaches{dirs: dirs, uses: map[string]*entryUse{}}}
+	}
+
+	ofProjects := homes
+	ofProjects.Dir = projectDirs
+	ofProjects.Kind = budget.CacheDir
+	ofProjects.Fragile = true
+
+	return &HomeCaches{&homeCaches{dirs: dircache.New(homes), projectDirs: dircache.New(ofProjects), uses: map[string]*entryUse{}}}
 }
 
 // Sweep removes the incomplete entries that earlier agents left behind, and applies the budget.
 func (c *HomeCaches) Sweep() {
 	if c != nil {
 		c.dirs.Sweep()
+		c.projectDirs.Sweep()
 	}
 }
 
@@ -79,6 +90,7 @@ func (c *HomeCaches) Sweep() {
 func (c *HomeCaches) Close() {
 	if c != nil {
 		c.dirs.Close()
+		c.projectDirs.Close()
 	}
 }
 
@@ -100,11 +112,11 @@ func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *heldCaches {
 	}
 
 	t := a.Task
-	project, err := c.HomeCaches.acquire(ctx, c.keyOfCaches(a), labelOfCaches(t, t.Project.Path))
+	project, err := acquireEmpty(ctx, c.HomeCaches.dirs, c.keyOfCaches(a), labelOfCaches(t, t.Project.Path))
 	if err != nil {
 		return nil
 	}
-	shared, err := c.HomeCaches.acquire(ctx, c.keyOfSharedCaches(a), labelOfCaches(t, sharedLabel))
+	shared, err := acquireEmpty(ctx, c.HomeCaches.dirs, c.keyOfSharedCaches(a), labelOfCaches(t, sharedLabel))
 	if err != nil {
 		project.Release()
 		return nil
@@ -130,9 +142,9 @@ func (c *HomeCaches) addHolder(dir string) *entryUse {
 	return c.uses[dir]
 }
 
-// acquire returns the entry with a key, which starts out empty.
-func (c *HomeCaches) acquire(ctx context.Context, key, label string) (*dircache.Hold, error) {
-	return c.dirs.Acquire(ctx, &dircache.Request{
+// acquireEmpty returns the entry with a key, which starts out empty.
+func acquireEmpty(ctx context.Context, c *dircache.Cache, key, label string) (*dircache.Hold, error) {
+	return c.Acquire(ctx, &dircache.Request{
 		Key:   key,
 		Label: label,
 		Build: func(context.Context, *dircache.Build) error { return nil },

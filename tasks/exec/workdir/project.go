@@ -43,18 +43,25 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		defer kept.Of(ctx, a).CleanUp(caches.release)
 		ctx = caches.addTo(ctx)
 
-		ctx, endTimes := cfg.beginTimes(ctx, a, caches)
-		defer endTimes()
-
-		if hasEnvironment(a.Task) {
-			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
+		// File times are planned last, so that they cover whatever an earlier task built while this one waited.
+		inTurn := func(run func(context.Context) tasks.Outcome) tasks.Outcome {
+			return cfg.withCacheDirs(ctx, a, func(ctx context.Context) tasks.Outcome {
+				ctx, endTimes := cfg.beginTimes(ctx, a, caches)
+				defer endTimes()
+				return run(ctx)
+			})
 		}
-		if !isShown {
-			return runAtStablePath(ctx, cfg, a, do)
+		runIn := func(view View) tasks.Outcome {
+			return inTurn(func(ctx context.Context) tasks.Outcome { return RunIn(ctx, cfg, forProject(a, isShown), view, do) })
 		}
 
-		view := View{Sub: ProjectName, Shown: caches.home()}
-		return RunIn(ctx, cfg, forProject(a, isShown), view, do)
+		switch {
+		case hasEnvironment(a.Task):
+			return inTurn(func(ctx context.Context) tasks.Outcome { return runInEnvironment(ctx, cfg, forProject(a, isShown), do) })
+		case !isShown:
+			return runAtStablePath(ctx, cfg, a, runIn)
+		}
+		return runIn(View{Sub: ProjectName, Shown: caches.home()})
 	})
 }
 

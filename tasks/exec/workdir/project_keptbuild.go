@@ -82,8 +82,8 @@ func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldC
 func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.project.Dir()) }
 
 // mayKeepProducts reports whether the task can write to a persistent place that may contain a build
-// directory. Such places are the real home directory, a mounted directory, and the project's own
-// part of ~/.cache once a task has put something there.
+// directory. Such places are Project.CacheDirs, the real home directory, a mounted directory, and the
+// project's own part of ~/.cache once a task has put something there.
 func (t *taskTimes) mayKeepProducts() bool {
 	if t.writesOutsideCaches() {
 		return true
@@ -94,7 +94,10 @@ func (t *taskTimes) mayKeepProducts() bool {
 	})
 }
 
-func (t *taskTimes) writesOutsideCaches() bool { return t.a.Task.HostHome || len(t.a.Task.Mounts) > 0 }
+func (t *taskTimes) writesOutsideCaches() bool {
+	task := t.a.Task
+	return task.HostHome || len(task.Mounts) > 0 || len(task.Project.CacheDirs) > 0
+}
 
 // hasOwnEntry reports whether a directory contains anything other than symbolic links. Links don't
 // count, because they point to the caches that all projects share.

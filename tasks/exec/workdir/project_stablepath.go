@@ -14,7 +14,6 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
@@ -47,8 +46,9 @@ var (
 )
 
 // runAtStablePath runs an attempt whose project can't be mounted at the submitter's path, in a
-// directory that its project's other tasks get too. a's Project.Path must still be set.
-func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+// directory that its project's other tasks get too. a's Project.Path must still be set. runIn runs
+// the attempt in a view.
+func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, runIn func(View) tasks.Outcome) (out tasks.Outcome) {
 	name := stablePrefix + cfg.keyOfCaches(a)[:stableKeyChars]
 	if a.Task.Callee != nil { // an idle interpreter must not occupy the path of the next build
 		name += "-calls"
@@ -57,6 +57,17 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	var stored storedPaths
 	if a.Task.Callee == nil {
 		stored = storedNumbers.find(ctx, a, name)
+	}
+
+	// A cache directory may contain the path too. Wait for its user first, to be able to name that job.
+	if dirs := a.Task.Project.CacheDirs; len(dirs) > 0 && stored.used == 0 {
+		if isPostponed, err := cfg.awaitCacheDirs(ctx, a); isPostponed {
+			return tasks.Outcome{}
+		} else if err != nil {
+			return unready(ctx, err)
+		}
+		stored.used = 1
+		stored.file = dirs[0]
 	}
 
 	prefix := filepath.Join(filepath.Dir(cfg.Root), name)
@@ -92,19 +103,20 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	if err != nil {
 		// Windows refuses a name that is still being removed. Any path is better than none, and
 		// RunIn reports the error if it persists.
-		return RunIn(ctx, cfg, forProject(a, false), View{Sub: ProjectName}, do)
+		return runIn(View{Sub: ProjectName})
 	}
 	defer endStablePath(kept.Of(ctx, a), pathKey{cfg.Root, dir}, &out)
 
 	view := View{Path: filepath.Join(dir, upperName), Sub: ProjectName, isStable: true}
-	return RunIn(ctx, cfg, forProject(a, false), view, do)
+	return runIn(view)
 }
 
 func numbered(prefix string, number int) string { return prefix + "-" + strconv.Itoa(number) }
 
 // waitsForPath is the status of an attempt that is waiting for a stable path, as in "n2 is waiting
 // for ...".
-const waitsForPath = "is waiting for another task of this project, because %.200q contains that task's path"
+const waitsForPath = "is waiting for another task of this project, because %.200q contains that task's path; " +
+	"hint: to run both at once, leave that file out with -exclude"
 
 // awaitPath takes the stable path that is in use in file, one of the attempt's files. If another
 // attempt holds the path, awaitPath waits for it, or else postpones the attempt and returns true.

@@ -25,6 +25,8 @@ type Config struct {
 	Mutable bool
 	// NoSync marks an entry as ready without first syncing its files to disk.
 	NoSync bool
+	// Fragile discards all entries after a crash, which may have left their files half written.
+	Fragile bool
 	// RemoveAll removes a directory. Default: os.RemoveAll.
 	RemoveAll func(dir string) error
 
@@ -66,6 +68,7 @@ func (c *Cache) Close() {
 	c.mu.Unlock()
 
 	c.wg.Wait()
+	c.markClosed()
 }
 
 // Stats describes a Cache.

@@ -9,6 +9,7 @@
 //	DIR/KEY-N/ready     the marker; contains the size in bytes, and its mtime is the last use
 //	DIR/KEY-N/changing  exists during Hold.Change
 //	DIR/trash-X/        an entry that is being removed
+//	DIR/closed          exists while a fragile cache (Config.Fragile) is cleanly closed
 //
 // # Builds
 //

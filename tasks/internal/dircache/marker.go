@@ -52,6 +52,8 @@ func (c *Cache) writeMarker(e *entry, s size) error {
 
 // load reads the entries that earlier agents have left, and moves everything else to the trash.
 func (c *Cache) load() {
+	areValid := c.reopen()
+
 	dirs, _ := os.ReadDir(c.cfg.Dir) // an error means no entries, and builds report any real problem
 	for _, d := range dirs {
 		if isTrash(d.Name()) {
@@ -59,7 +61,7 @@ func (c *Cache) load() {
 		}
 
 		e := c.newEntry(d.Name())
-		if complete := e.read(); !complete {
+		if complete := areValid && e.read(); !complete {
 			c.moveToTrash(e)
 			continue
 		}

@@ -16,7 +16,7 @@ func TestCallsInProjectKeepCachesAndNameResultsInHome(t *testing.T) {
 			var homes string
 			r := newRig(t, kind, func(cfg *environment.Config) {
 				homes = filepath.Join(filepath.Dir(cfg.Root), "homes")
-				cfg.Work.HomeCaches = workdir.NewHomeCaches(homes, nil, nil)
+				cfg.Work.HomeCaches = workdir.NewHomeCaches(homes, homes+"-dirs", nil, nil)
 			})
 
 			wantStray := func(run byte, line, want string) {

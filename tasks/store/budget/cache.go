@@ -17,6 +17,7 @@ const (
 	Home   Kind = "home"   // the caches in HOME of the tasks of a project, or of all projects of an owner
 
 	Directory Kind = "directory" // a work directory with its inputs, for the next task
+	CacheDir  Kind = "cache-dir" // one of a project's tasks.Project.CacheDirs
 	Program   Kind = "program"   // a file of a snapshot that a task has read
 )
 

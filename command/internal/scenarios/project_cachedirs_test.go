@@ -1,0 +1,130 @@
+//go:build integration && unix
+
+package scenarios
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+)
+
+// inCacheDir runs steps on n2 with the cache directory target, and checks what they print.
+func (p *projectPool) inCacheDir(status int, flags, steps, want string) {
+	p.t.Helper()
+	p.says(status, "submit -on n2 -project -cache-dir target "+flags+" edit "+steps, want)
+}
+
+func TestCacheDirStaysOnWorker(t *testing.T) {
+	for name, keepers := range map[string][]string{"here": nil, "keepers": {"n4"}} {
+		t.Run(name, func(t *testing.T) {
+			inProjectPoolWith(t, keepers, func(t *testing.T, p *projectPool) {
+				p.edit("write,src,1 write,target/mine,local")
+
+				p.inCacheDir(0, "", "list write,target/a,1 write,log,x", "[src=1 target/]")
+				p.wantFiles("log=x src=1 target/mine=local")
+
+				p.inCacheDir(1, "", "write,target/b,2 fail", "")
+				p.runDetached("-on n2 -project -cache-dir target", "write,target/c,3")
+				p.inCacheDir(0, "", "list", "[log=x src=1 target/a=1 target/b=2 target/c=3]")
+
+				p.says(0, "submit -on n2 -project -exclude target edit list", "[log=x src=1 target/]")
+				p.says(0, "cache -on n2", "/target")
+
+				p.inCacheDir(0, "", "rm,target", "")
+				p.inCacheDir(0, "", "list", "[log=x src=1 target/]")
+				p.wantFiles("log=x src=1 target/mine=local")
+			})
+		})
+	}
+}
+
+func TestOutBringsFilesFromCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		for _, version := range []string{"1", "2"} {
+			p.inCacheDir(0, "-out target/bin/app", "write,target/object,x write,target/bin/app,"+version, "")
+			p.wantFiles("target/bin/app=" + version)
+		}
+
+		p.edit("rm,target")
+		p.inCacheDir(1, "-out target/bin/app", "fail", "")
+		p.wantFiles("")
+
+		p.inCacheDir(0, "-out target/bin/app", "list", "[target/bin/app=2 target/object=x]")
+		p.wantFiles("target/bin/app=2")
+	})
+}
+
+func TestBuildInCacheDirSeesEveryEdit(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,a,old write,b,old")
+		p.meanwhile = func() { p.edit("write,a,new"); p.edit("") }
+		p.build("-cache-dir target edit pause compile,a compile,b", "built a=old;built b=old;")
+
+		p.awaitNextSecond()
+		p.build("-cache-dir target edit compile,a compile,b", "built a=new;kept b=old;")
+		p.build("-cache-dir target edit compile,a compile,b", "kept a=new;kept b=old;")
+	})
+}
+
+func TestCacheDirSurvivesCancellationButNotCacheClear(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		id := p.run(0, "submit -q -detach -on n2 -project -cache-dir target edit write,target/a,1 hang")
+		time.Sleep(time.Minute)
+		p.run(0, "cancel %s", id)
+		p.line("wait %s", id)
+		p.inCacheDir(0, "", "list", "[target/a=1]")
+
+		time.Sleep(time.Hour)
+		p.run(0, "cache -clear -on n2")
+		p.inCacheDir(0, "", "list", "[target/]")
+	})
+}
+
+func TestJobsTakeTurnsWithCacheDir(t *testing.T) {
+	inProjectPoolConfigured(t, nil, func(cfg *agent.Config) { cfg.Slots = 4 }, func(t *testing.T, p *projectPool) {
+		first := p.run(0, "submit -q -detach -on n2 -project -cache-dir target edit sleep,1m write,target/a,1")
+		time.Sleep(time.Second)
+
+		got := p.run(0, "submit -on n2 -project -cache-dir target edit list")
+		if !strings.Contains(got, "[target/a=1]") || !strings.Contains(got, "waiting for job "+first[len(first)-8:]) {
+			t.Errorf("the second job prints %q; want that it waits for %s", got, first)
+		}
+	})
+}
+
+func TestJobPrefersWorkerWithItsCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		for _, host := range []string{"n2", "n3", "n2"} {
+			p.run(0, `submit -prefer name==%q -project -cache-dir target edit write,target/host,%s`, host, host)
+			for range 5 {
+				p.says(0, "submit -project -cache-dir target edit list", "[target/host="+host+"]")
+			}
+		}
+	})
+}
+
+func TestBadCacheDirIsRefused(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,src/main.c,x write,file,x")
+		for _, args := range [][]string{{"init", "-q"}, {"add", "src"}} {
+			p.must(exec.Command("git", args...).Run())
+		}
+
+		for flags, want := range map[string]string{
+			"-cache-dir target":                    "needs -project",
+			"-project -cache-dir src":              "git tracks src/main.c",
+			"-project -cache-dir file":             "isn't a directory",
+			"-project -cache-dir .":                "in which the task starts",
+			"-project -cache-dir ../x":             "outside the project",
+			"-project -cache-dir .git/x":           "git repository",
+			"-project -cache-dir a -cache-dir a/b": "overlap",
+		} {
+			if got := p.line("submit %s edit", flags); got.status == 0 || !strings.Contains(got.stderr, want) {
+				t.Errorf("%s gives %+v, want %q", flags, got, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,210 @@
+package workdir
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/dircache"
+	"github.com/scagent/scagent/tasks/store/filetree"
+)
+
+// Each of Project.CacheDirs has its own cache entry, in which it is kept/NAME. It is renamed into the
+// copy of the project after that copy's state was recorded, and renamed back before the task's
+// changes are collected. So nothing reads it, and a task may delete it like any other directory.
+//
+// Such a directory is only safe to use with the record of file times that it was built with. That
+// record is in the project's entry, which may be evicted first. So the project's entry also has a file
+// kept/dirs/KEY, without which the directory starts empty.
+
+// cacheDir is one of Project.CacheDirs, held by one attempt.
+type cacheDir struct {
+	name string
+	hold *dircache.Hold
+}
+
+func (c cacheDir) files() string { return dircache.Kept(c.hold.Dir()) }
+
+type cacheDirsKey struct{}
+
+// keysOfCacheDirs returns the cache key of each of the attempt's Project.CacheDirs.
+func (c *Config) keysOfCacheDirs(a *tasks.Attempt) (keys []string) {
+	for _, name := range a.Task.Project.CacheDirs {
+		keys = append(keys, fmt.Sprintf("%.16x", sha256.Sum256([]byte(c.keyOfCaches(a)+name))))
+	}
+	return keys
+}
+
+// withCacheDirs calls run once it is the attempt's turn with its cache directories, unless it
+// postpones the attempt. The context of run carries the directories.
+func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(context.Context) tasks.Outcome) tasks.Outcome {
+	names := a.Task.Project.CacheDirs
+	if len(names) == 0 {
+		return run(ctx)
+	}
+
+	caches := heldCachesOf(ctx)
+	if caches == nil {
+		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker can't store a -cache-dir, because it runs Windows or can't write to its cache"}
+	}
+
+	keys := c.keysOfCacheDirs(a)
+	endTurn, err := caches.caches.turns.take(ctx, a, keys)
+	if err != nil {
+		return unready(ctx, err)
+	}
+	if endTurn == nil {
+		return tasks.Outcome{}
+	}
+	defer endTurn()
+
+	var dirs []cacheDir
+	for i, name := range names {
+		label := labelOfCaches(a.Task, path.Join(a.Task.Project.Path, name))
+		hold, err := acquireEmpty(ctx, caches.caches.projectDirs, keys[i], label)
+		if err == nil {
+			defer hold.Release()
+			dirs = append(dirs, cacheDir{name: name, hold: hold})
+			err = caches.tieToTimes(dirs[i], keys[i])
+		}
+		if err != nil {
+			return unready(ctx, internal("-cache-dir "+name, err))
+		}
+	}
+	return run(context.WithValue(ctx, cacheDirsKey{}, dirs))
+}
+
+// tieToTimes empties a directory whose record of file times was evicted.
+func (h *heldCaches) tieToTimes(dir cacheDir, key string) error {
+	files, err := os.OpenRoot(h.files()) // use a Root, because tasks can write there
+	if err != nil {
+		return err
+	}
+	defer files.Close()
+
+	mark := path.Join("dirs", key)
+	if _, err := files.Lstat(mark); err == nil {
+		return nil
+	}
+
+	if err := RemoveAll(filepath.Join(dir.files(), dir.name)); err != nil {
+		return err
+	}
+	return files.MkdirAll(mark, 0o700)
+}
+
+// runWithCacheDirs calls run while the attempt's cache directories are in the project. Afterwards it
+// copies the files in them that the task returns.
+func (d *Dir) runWithCacheDirs(ctx context.Context, t *tasks.Task, run func() tasks.Outcome) tasks.Outcome {
+	dirs, _ := ctx.Value(cacheDirsKey{}).([]cacheDir)
+	if len(dirs) == 0 || d.isOfSetup() {
+		return run()
+	}
+
+	for i, dir := range dirs {
+		if err := d.bringIn(dir); err != nil {
+			d.putAway(dirs[:i])
+			return unready(ctx, err)
+		}
+	}
+
+	out := run()
+	d.putAway(dirs)
+
+	patterns := t.OutputsAlways
+	if out.Code == tasks.OK || appliesAlways(t, out.Code) {
+		patterns = t.CollectedOutputs()
+	}
+	if err := d.copyMatches(context.WithoutCancel(ctx), dirs, patterns); err != nil && out.Code == tasks.OK {
+		return process.Failure(ctx, internal("copy the outputs from a -cache-dir", err))
+	}
+	return out
+}
+
+func (d *Dir) bringIn(dir cacheDir) error {
+	if _, err := d.root.Lstat(dir.name); err == nil {
+		return process.BadInput("-cache-dir %s is also an input, or is made by the setup; hint: use only one of them", dir.name)
+	}
+
+	stored, err := os.OpenRoot(dir.files())
+	if err != nil {
+		return internal("-cache-dir "+dir.name, err)
+	}
+	defer stored.Close()
+
+	if _, err = stored.Lstat(dir.name); errors.Is(err, fs.ErrNotExist) {
+		if err = stored.MkdirAll(dir.name, filetree.ParentMode); err == nil {
+			err = giveToUser(d.cfg.User, stored, dir.name)
+		}
+	}
+	if err == nil {
+		err = asUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, path.Dir(dir.name)) })
+	}
+	if err == nil {
+		err = moveEntry(stored, d.root, dir.name)
+	}
+
+	if err != nil {
+		return internal("-cache-dir "+dir.name, err)
+	}
+	return nil
+}
+
+// putAway moves the directories back to their entries. Whatever can't be moved is removed, so that it
+// isn't returned as a change, and the next task starts with an empty directory.
+func (d *Dir) putAway(dirs []cacheDir) {
+	for _, dir := range dirs {
+		info, err := d.root.Lstat(dir.name)
+		if err != nil {
+			continue
+		}
+
+		if stored, err := os.OpenRoot(dir.files()); err == nil {
+			if info.IsDir() {
+				moveEntry(d.root, stored, dir.name)
+			}
+			stored.Close()
+		}
+		d.root.RemoveAll(dir.name)
+	}
+}
+
+// copyMatches copies the files that match the patterns from the cache entries to the project.
+func (d *Dir) copyMatches(ctx context.Context, dirs []cacheDir, patterns []string) error {
+	if len(patterns) == 0 {
+		return nil
+	}
+
+	for _, dir := range dirs {
+		c := &underlay{ctx: ctx, to: d.root, user: d.cfg.User, patterns: patterns}
+		c.move = func(string) error { return errors.ErrUnsupported } // the next build needs the files too
+		if err := c.copyFrom(dir.files()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// moveEntry moves the entry name from one root to the same place in another, whose parent must exist.
+func moveEntry(from, to *os.Root, name string) error {
+	source, err := from.Open(path.Dir(name) + "/.")
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+
+	target, err := to.Open(path.Dir(name) + "/.")
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+
+	return moveBetween(source, target, path.Base(name))
+}
