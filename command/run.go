@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/mitchellh/cli"
 
@@ -92,6 +93,7 @@ func Run(env *Env, args []string) int {
 
 	own := *env // the command may change it
 	own.Command = c.name
+	own.Began = time.Now()
 	c.env = &own
 
 	// mitchellh/cli parses its own flags up to a "--". The "--" after the command's name makes

@@ -48,6 +48,7 @@ type Env struct {
 
 	Command    string        // the name of the command that runs
 	Args       []string      // its arguments
+	Began      time.Time     // when it began
 	Quiet      bool          // -q was given
 	Patience   time.Duration // overrides the patience passed to follow.NewResumer unless 0
 	TermAnswer time.Duration // overrides termAnswer unless 0

@@ -20,6 +20,10 @@ import (
 //
 // The zero value is ready to use.
 type ClosingLine struct {
+	// IsOfEarlierJob makes the line show how long the job took. Otherwise it shows how long the user
+	// has waited for this command, which includes the upload and the download.
+	IsOfEarlierJob bool
+
 	hosts    map[string]bool
 	lastHost string
 	failed   int
@@ -74,7 +78,12 @@ func (c *ClosingLine) Print(e *cmdutil.Env, files delivery.Tally) {
 	if n := files.Written + files.Removed; n > 0 {
 		changed = fmt.Sprint(n, tasks.Plural(n, " file", " files"))
 	}
-	e.Status("%s on %s in %s, %s changed", verb, where, roughly(c.finished.Sub(c.queued)), changed)
+
+	took := time.Since(e.Began)
+	if c.IsOfEarlierJob {
+		took = c.finished.Sub(c.queued)
+	}
+	e.Status("%s on %s in %s, %s changed", verb, where, roughly(took), changed)
 }
 
 // roughly formats d to a tenth of a second, or to whole seconds if it is a minute or more.

@@ -216,6 +216,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 		return 0, err
 	}
 
+	a.Closing.IsOfEarlierJob = true
 	a.Closing.Print(a.env, a.Receiver.Tally())
 	if run.Found {
 		return cmdutil.ExitOK, nil

@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/tasks"
 )
@@ -145,6 +147,16 @@ func TestConflictTakesThePlaceOfTheClosingLine(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestClosingLineIncludesTheDownload(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		inplace.AfterStep = sync.OnceFunc(func() { time.Sleep(5 * time.Second) })
+
+		if said := p.onTerminal("submit -on n2 -project edit sleep,1s write,a"); !strings.Contains(said, "on n2 in 6.0s") {
+			t.Errorf("submit says %q, want the 6 s that it took", said)
+		}
+	})
 }
 
 func TestHintOfWaitIsNotRepeatedByItsError(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/tasks"
 )
 
 // inCacheDir runs steps on n2 with the cache directory target, and checks what they print.
@@ -86,10 +87,12 @@ func TestCacheDirSurvivesCancellationButNotCacheClear(t *testing.T) {
 func TestJobsTakeTurnsWithCacheDir(t *testing.T) {
 	inProjectPoolConfigured(t, nil, func(cfg *agent.Config) { cfg.Slots = 4 }, func(t *testing.T, p *projectPool) {
 		first := p.run(0, "submit -q -detach -on n2 -project -cache-dir target edit sleep,1m write,target/a,1")
+		id, err := tasks.ParseID(first)
+		p.must(err)
 		time.Sleep(time.Second)
 
 		got := p.run(0, "submit -on n2 -project -cache-dir target edit list")
-		if !strings.Contains(got, "[target/a=1]") || !strings.Contains(got, "waiting for job "+first[len(first)-8:]) {
+		if !strings.Contains(got, "[target/a=1]") || !strings.Contains(got, "waiting for job "+id.Short()) {
 			t.Errorf("the second job prints %q; want that it waits for %s", got, first)
 		}
 	})
