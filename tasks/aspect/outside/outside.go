@@ -29,9 +29,13 @@ func setList[T any](t *tasks.Task, key taskmeta.Key, list []T) {
 	t.Notes = t.Notes.WithOrWithout(key, string(text))
 }
 
-func listOf[T any](t *tasks.Task, key taskmeta.Key) (list []T) {
-	if text := t.Notes[key]; text != "" && t.Project != nil {
-		json.Unmarshal([]byte(text), &list) // only setList writes the note
+func listOf[T any](t *tasks.Task, key taskmeta.Key) []T {
+	text := t.Notes[key]
+	if text == "" || t.Project == nil {
+		return nil
 	}
+
+	var list []T                        // declared late, because it escapes to the heap
+	json.Unmarshal([]byte(text), &list) // only setList writes the note
 	return list
 }
