@@ -164,6 +164,18 @@ func TestTerminalsBehindRelay(t *testing.T) {
 	useTerminalsOn(t, f.lab, f.start("44203")[3], "h1")
 }
 
+func TestTTYInBackgroundIsIgnored(t *testing.T) {
+	t.Parallel()
+	h := newLab(t).hosts(1)[0]
+
+	terminal, _ := h.typed(`set -m; scagent submit -local -tty -shell 'test -t 1 || echo no terminal' & wait $!; echo "status $?"`)
+	terminal.written.await(t, "status ")
+
+	if text := terminal.written.String(); !strings.Contains(text, "no terminal") || !strings.Contains(text, "status 0") {
+		t.Errorf("the terminal shows %q, want that the task ran without one", text)
+	}
+}
+
 func TestTerminalEnds(t *testing.T) {
 	t.Parallel()
 	h := newLab(t).host()

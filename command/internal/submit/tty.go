@@ -69,8 +69,9 @@ type ttySession struct {
 	typing  bool // keystrokes are being forwarded to the task
 }
 
-// openTTY returns the session of -tty, or nil. If the command has no terminal, or runs in its background, it removes the flag
-// from o, so that the same alias works at a prompt, in a pipe and in a script.
+// openTTY returns the session of -tty, or nil. If the command has no terminal, or runs in its
+// background, it removes the flag from o. The same alias then works at a prompt, in a pipe and in a
+// script.
 func (o *Options) openTTY(e *cmdutil.Env) (*ttySession, error) {
 	if !o.tty || !console.Exists(e) || console.IsInBackground(e) {
 		o.tty = false
