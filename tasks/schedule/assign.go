@@ -44,6 +44,7 @@ func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.turn = max(s.turn, t.Group.turn())
 	t.Group.setTurn(s.turn + 1)
 	s.takeTurn(t, w)
+	s.noteCacheDirs(t, w)
 	s.Take(t, w)
 	s.act(Action{Kind: Assign, Task: t, Worker: w})
 }

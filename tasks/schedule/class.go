@@ -76,11 +76,12 @@ type key struct {
 	release                               int  // the oldest release that can run the tasks, or 0 for any
 	need, ship                            string
 
-	lone       bool   // a command submitted by itself; the next four fields are set only then
+	lone       bool   // a command submitted by itself; the next three fields are set only then
 	from       string // the submitter's node, if it handed the job to the keepers
 	hasProject bool
-	cacheDirs  string // see cacheDirsOf
-	usesPath   bool   // the command or a file contains the project's path
+	usesPath   bool // the command or a file contains the project's path
+
+	cacheDirs string // see cacheDirsOf
 
 	setup       bool          // the tasks have a setup
 	platforms   string        // the platforms of the tasks' image; empty without an image
@@ -118,14 +119,14 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.named = strings.Join(t.GivenNames(), "\x00")
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
-	if outside.Restricts(&sub.Task) || cacheDirsOf(&sub.Task) != "" {
+	k.cacheDirs = cacheDirsOf(&sub.Task)
+	if outside.Restricts(&sub.Task) || k.cacheDirs != "" {
 		k.release = outside.FirstRelease
 	}
 	if isLone(sub, group) {
 		k.lone = true
 		k.from = sub.Options.From
 		k.hasProject = sub.Task.Project != nil
-		k.cacheDirs = cacheDirsOf(&sub.Task)
 		k.usesPath = k.prefersMounts && project.UsesPath(&sub.Task)
 	}
 	k.setup = sub.Task.Setup != nil

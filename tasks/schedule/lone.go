@@ -95,7 +95,6 @@ func (s *Scheduler) placeLone(t *Task) (chosen, passedOver *Worker) {
 // assignLone gives t to the worker that placeLone has chosen.
 func (s *Scheduler) assignLone(t *Task, w, passedOver *Worker) {
 	t = s.choose(t, w)
-	s.noteCacheDirs(t, w)
 	s.explainKeeping(t, w, passedOver)
 	s.assign(t, w)
 }
@@ -138,7 +137,6 @@ func (s *Scheduler) offerElsewhere(t *Task, w *Worker) bool {
 	case best == nil:
 		return false
 	case best == w:
-		s.noteCacheDirs(t, w)
 		s.explainKeeping(t, w, passedOver)
 		return false
 	case !best.hasFreeSlots(t.Class) || s.next(best, false) != t:

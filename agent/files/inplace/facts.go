@@ -53,7 +53,7 @@ func (s *subject) holds(fact decide.Fact) bool {
 	case decide.IsDoubtful:
 		return v.IsDoubtful
 	case decide.InCache:
-		return v.isInCache(s.name)
+		return v.project.IsInCacheDir(s.name) || v.isInCache(s.name)
 	case decide.StaysInGit:
 		return s.staysInGit()
 	case decide.IsGitIndex:

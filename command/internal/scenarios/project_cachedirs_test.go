@@ -5,10 +5,12 @@ package scenarios
 import (
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -101,7 +103,7 @@ func TestJobsTakeTurnsWithCacheDir(t *testing.T) {
 func TestJobPrefersWorkerWithItsCacheDir(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		for _, host := range []string{"n2", "n3", "n2"} {
-			p.run(0, `submit -prefer name==%q -project -cache-dir target edit write,target/host,%s`, host, host)
+			p.run(0, "submit -on %s -project -cache-dir target edit write,target/host,%s", host, host)
 			for range 5 {
 				p.says(0, "submit -project -cache-dir target edit list", "[target/host="+host+"]")
 			}
@@ -129,5 +131,44 @@ func TestBadCacheDirIsRefused(t *testing.T) {
 				t.Errorf("%s gives %+v, want %q", flags, got, want)
 			}
 		}
+	})
+}
+
+func TestWaitingJobsKeepTheirOrder(t *testing.T) {
+	inProjectPoolConfigured(t, nil, func(cfg *agent.Config) { cfg.Slots = 8 }, func(t *testing.T, p *projectPool) {
+		p.inCacheDir(0, "", "write,target/order", "")
+		for n := range 6 {
+			p.run(0, "submit -q -detach -on n2 -project -cache-dir target edit sleep,1m append,target/order,%d", n)
+			time.Sleep(time.Second)
+		}
+		p.inCacheDir(0, "", "list", "[target/order=012345]")
+	})
+}
+
+func TestLaterJobReplacesOutputFromCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		var first sync.WaitGroup
+		first.Go(func() {
+			p.runOn("submit -on n2 -project -cache-dir target -out target/app edit sleep,1m write,target/app,1", func(*command.Env) {})
+		})
+		time.Sleep(time.Second)
+
+		p.inCacheDir(0, "-out target/app", "sleep,1m write,target/app,2", "")
+		first.Wait()
+		p.wantFiles("target/app=2")
+	})
+}
+
+func TestDroppedEditOutdatesCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		const flags = "-cache-dir target -out target/a edit "
+
+		p.edit("write,a,1 write,generated,old")
+		p.build(flags+"compile,a write,generated,old", "built a=1;")
+		p.build(flags+"compile,a write,generated,new", "kept a=1;")
+
+		p.awaitNextSecond()
+		p.build(flags+"compile,a", "built a=1;")
+		p.build(flags+"compile,a", "kept a=1;")
 	})
 }

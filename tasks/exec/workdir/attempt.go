@@ -176,7 +176,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	}
 
 	return d.RunAndExplain(ctx, a, s, func() tasks.Outcome {
-		out := d.runWithCacheDirs(ctx, a.Task, func() tasks.Outcome { return do(d, s) })
+		out := d.runWithCacheDirs(ctx, a, func() tasks.Outcome { return do(d, s) })
 		if err := in.broken(); err != nil && out.Code == tasks.OK {
 			out.Code = tasks.Failed
 			out.Text = err.Error()

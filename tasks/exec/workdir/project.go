@@ -43,26 +43,30 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		defer kept.Of(ctx, a).CleanUp(caches.release)
 		ctx = caches.addTo(ctx)
 
-		// File times are planned last, so that they cover whatever an earlier task built while this one waited.
-		inTurn := func(run func(context.Context) tasks.Outcome) tasks.Outcome {
-			return cfg.withCacheDirs(ctx, a, func(ctx context.Context) tasks.Outcome {
-				ctx, endTimes := cfg.beginTimes(ctx, a, caches)
-				defer endTimes()
-				return run(ctx)
-			})
-		}
-		runIn := func(view View) tasks.Outcome {
-			return inTurn(func(ctx context.Context) tasks.Outcome { return RunIn(ctx, cfg, forProject(a, isShown), view, do) })
-		}
-
-		switch {
-		case hasEnvironment(a.Task):
-			return inTurn(func(ctx context.Context) tasks.Outcome { return runInEnvironment(ctx, cfg, forProject(a, isShown), do) })
-		case !isShown:
-			return runAtStablePath(ctx, cfg, a, runIn)
-		}
-		return runIn(View{Sub: ProjectName, Shown: caches.home()})
+		return cfg.withCacheDirs(ctx, a, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			return runWithTimes(ctx, cfg, a, isShown, do)
+		})
 	})
+}
+
+// runWithTimes chooses the attempt's directory, and runs it there. It plans the file times last, so that
+// they cover whatever another task built while this one waited.
+func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bool, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	caches := heldCachesOf(ctx)
+	run := func(view View) tasks.Outcome {
+		ctx, endTimes := cfg.beginTimes(ctx, a, caches)
+		defer endTimes()
+
+		if hasEnvironment(a.Task) {
+			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
+		}
+		return RunIn(ctx, cfg, forProject(a, isShown), view, do)
+	}
+
+	if !isShown && !hasEnvironment(a.Task) {
+		return runAtStablePath(ctx, cfg, a, run)
+	}
+	return run(View{Sub: ProjectName, Shown: caches.home()})
 }
 
 func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {

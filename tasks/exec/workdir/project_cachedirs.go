@@ -9,10 +9,14 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/dircache"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -44,10 +48,10 @@ func (c *Config) keysOfCacheDirs(a *tasks.Attempt) (keys []string) {
 
 // withCacheDirs calls run once it is the attempt's turn with its cache directories, unless it
 // postpones the attempt. The context of run carries the directories.
-func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(context.Context) tasks.Outcome) tasks.Outcome {
+func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(context.Context, *tasks.Attempt) tasks.Outcome) tasks.Outcome {
 	names := a.Task.Project.CacheDirs
 	if len(names) == 0 {
-		return run(ctx)
+		return run(ctx, a)
 	}
 
 	caches := heldCachesOf(ctx)
@@ -63,7 +67,23 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 	if endTurn == nil {
 		return tasks.Outcome{}
 	}
-	defer endTurn()
+
+	// An attempt that is postponed for its path keeps its turn, or the next one could wait for that path forever.
+	inTurn, keepsTurn := *a, false
+	if a.Postpone != nil {
+		inTurn.Postpone = func(p *tasks.Postponement) {
+			keepsTurn = true
+			a.Postpone(&tasks.Postponement{Step: p.Step, Ready: p.Ready, End: func() {
+				p.End()
+				endTurn()
+			}})
+		}
+	}
+	defer func() {
+		if !keepsTurn {
+			endTurn()
+		}
+	}()
 
 	var dirs []cacheDir
 	for i, name := range names {
@@ -78,7 +98,7 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 			return unready(ctx, internal("-cache-dir "+name, err))
 		}
 	}
-	return run(context.WithValue(ctx, cacheDirsKey{}, dirs))
+	return run(context.WithValue(ctx, cacheDirsKey{}, dirs), &inTurn)
 }
 
 // tieToTimes empties a directory whose record of file times was evicted.
@@ -102,7 +122,8 @@ func (h *heldCaches) tieToTimes(dir cacheDir, key string) error {
 
 // runWithCacheDirs calls run while the attempt's cache directories are in the project. Afterwards it
 // copies the files in them that the task returns.
-func (d *Dir) runWithCacheDirs(ctx context.Context, t *tasks.Task, run func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, run func() tasks.Outcome) tasks.Outcome {
+	t := a.Task
 	dirs, _ := ctx.Value(cacheDirsKey{}).([]cacheDir)
 	if len(dirs) == 0 || d.isOfSetup() {
 		return run()
@@ -118,14 +139,65 @@ func (d *Dir) runWithCacheDirs(ctx context.Context, t *tasks.Task, run func() ta
 	out := run()
 	d.putAway(dirs)
 
-	patterns := t.OutputsAlways
+	patterns, returnsAll := t.OutputsAlways, false
 	if out.Code == tasks.OK || appliesAlways(t, out.Code) {
-		patterns = t.CollectedOutputs()
+		patterns, returnsAll = t.CollectedOutputs(), len(t.Outputs) == 0
 	}
-	if err := d.copyMatches(context.WithoutCancel(ctx), dirs, patterns); err != nil && out.Code == tasks.OK {
+
+	ctx = context.WithoutCancel(ctx)
+	if !returnsAll {
+		d.noteDroppedEdit(ctx, a, patterns, &out)
+	}
+
+	if err := d.copyMatches(ctx, dirs, patterns); err != nil && out.Code == tasks.OK {
 		return process.Failure(ctx, internal("copy the outputs from a -cache-dir", err))
 	}
 	return out
+}
+
+// noteDroppedEdit handles a task that changed an uploaded file which isn't returned, as when a build
+// generates a source. The cache directory now claims that the file is up to date, but the next job
+// uploads the old version. So all files of that job must look edited.
+func (d *Dir) noteDroppedEdit(ctx context.Context, a *tasks.Attempt, returned []string, out *tasks.Outcome) {
+	name, err := d.findDroppedEdit(ctx, a, returned)
+	if name == "" && err == nil {
+		return
+	}
+
+	taskTimesOf(ctx).outdatesBuild = true
+	if name != "" && out.Code == tasks.OK && out.Text == "" {
+		out.Text = fmt.Sprintf("the task changed %.80q, which isn't downloaded, so the next job will rebuild everything; "+
+			"hint: name it with -out, or with -discard if no build reads it", name)
+	}
+}
+
+func (d *Dir) findDroppedEdit(ctx context.Context, a *tasks.Attempt, returned []string) (string, error) {
+	found, err := d.baseline.compare()
+	if err != nil {
+		return "", err
+	}
+
+	var names []string
+	for _, change := range found {
+		name := change.Name
+		isReturned := slices.ContainsFunc(returned, func(pattern string) bool { return filetree.Selects(pattern, name) })
+		if change.Kind == changes.Changed && !isReturned && !isDiscarded(a.Task, name) && project.RepositoryOf(name) == "" {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "", nil
+	}
+
+	sent, err := findSent(ctx, a, d.layout, names)
+	for _, name := range names {
+		if before := sent[name]; before != nil && before.Mode.IsRegular() {
+			if sum, _ := filetree.SumAt(d.root, name, before.Mode); sum != before.Sum {
+				return name, nil
+			}
+		}
+	}
+	return "", err
 }
 
 func (d *Dir) bringIn(dir cacheDir) error {
@@ -141,6 +213,7 @@ func (d *Dir) bringIn(dir cacheDir) error {
 
 	if _, err = stored.Lstat(dir.name); errors.Is(err, fs.ErrNotExist) {
 		if err = stored.MkdirAll(dir.name, filetree.ParentMode); err == nil {
+			stored.Chtimes(dir.name, time.Time{}, time.Unix(1, 0)) // or make would take it for up to date
 			err = giveToUser(d.cfg.User, stored, dir.name)
 		}
 	}

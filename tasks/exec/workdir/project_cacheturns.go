@@ -3,87 +3,95 @@ package workdir
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
 )
 
-// cacheTurns lets one attempt at a time use each cache directory. An attempt gets all of its
-// directories or none, so two never wait for each other. The zero value is ready to use.
+// cacheTurns lets one attempt at a time use each cache directory, in the order of arrival. An attempt
+// gets all of its directories or none, so two never wait for each other. The zero value is ready to use.
 type cacheTurns struct {
 	mu    sync.Mutex
-	byKey map[string]*cacheTurn
+	queue []*cacheTurn // the attempts that use directories or wait for them, the earliest first
 }
 
 type cacheTurn struct {
-	job   tasks.ID
-	ended chan struct{}
+	attempt attemptKey
+	keys    []string
+	ended   chan struct{}
+
+	isTaken bool // guarded by cacheTurns.mu
 }
 
 // take waits for the attempt's turn with the directories that have keys, which are in the order of
-// Project.CacheDirs. If it postpones the attempt instead, end is nil.
+// Project.CacheDirs. If it postpones the attempt instead, end is nil, and the attempt keeps its place.
 func (c *cacheTurns) take(ctx context.Context, a *tasks.Attempt, keys []string) (end func(), _ error) {
-	own := &cacheTurn{job: a.Run, ended: make(chan struct{})}
+	own := c.enqueue(a, keys)
+	end = func() { c.end(own) }
+
 	for {
-		busy, other := c.tryToTake(keys, own)
+		// An attempt that waits in its slot must not wait for a postponed one, which may need that slot.
+		busy, other := c.tryToTake(own, a.Postpone == nil)
 		if other == nil {
-			return func() { c.end(keys, own) }, nil
+			return end, nil
 		}
 
 		wait := &tasks.Postponement{
-			Step:  fmt.Sprintf("is waiting for job %s, which is using %.200q", other.job.Short(), a.Task.Project.CacheDirs[busy]),
+			Step:  fmt.Sprintf("is waiting for job %s, which is using %.200q", other.attempt.task.Short(), a.Task.Project.CacheDirs[busy]),
 			Ready: other.ended,
-			End:   func() {},
+			End:   end,
 		}
 		if a.Postpone != nil {
 			a.Postpone(wait)
 			return nil, nil
 		}
 		if err := awaitInSlot(ctx, a, wait); err != nil {
+			end()
 			return nil, err
 		}
 	}
 }
 
-// awaitCacheDirs waits until no other attempt uses the cache directories of a, or postpones a.
-func (c *Config) awaitCacheDirs(ctx context.Context, a *tasks.Attempt) (isPostponed bool, _ error) {
-	if c.HomeCaches == nil {
-		return false, nil
-	}
-
-	end, err := c.HomeCaches.turns.take(ctx, a, c.keysOfCacheDirs(a))
-	if end != nil {
-		end()
-	}
-	return end == nil && err == nil, err
-}
-
-// tryToTake gives all keys to own, or else returns the index of one that is in use, with its turn.
-func (c *cacheTurns) tryToTake(keys []string, own *cacheTurn) (busy int, other *cacheTurn) {
+// enqueue returns the attempt's place in the queue, which it may already have.
+func (c *cacheTurns) enqueue(a *tasks.Attempt, keys []string) *cacheTurn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	for i, key := range keys {
-		if other := c.byKey[key]; other != nil {
-			return i, other
+	attempt := attemptKey{a.ID, a.N}
+	if i := slices.IndexFunc(c.queue, func(t *cacheTurn) bool { return t.attempt == attempt }); i >= 0 {
+		return c.queue[i]
+	}
+
+	own := &cacheTurn{attempt: attempt, keys: keys, ended: make(chan struct{})}
+	c.queue = append(c.queue, own)
+	return own
+}
+
+// tryToTake gives own its turn, or else returns the index of a key for which another comes first.
+func (c *cacheTurns) tryToTake(own *cacheTurn, mayOvertake bool) (busy int, other *cacheTurn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	place := slices.Index(c.queue, own)
+	for i, other := range c.queue {
+		comesFirst := i != place && other.isTaken || i < place && !mayOvertake
+		if busy := slices.IndexFunc(own.keys, func(key string) bool { return slices.Contains(other.keys, key) }); comesFirst && busy >= 0 {
+			return busy, other
 		}
 	}
 
-	if c.byKey == nil {
-		c.byKey = map[string]*cacheTurn{}
-	}
-	for _, key := range keys {
-		c.byKey[key] = own
-	}
+	own.isTaken = true
 	return 0, nil
 }
 
-func (c *cacheTurns) end(keys []string, own *cacheTurn) {
+// end removes own from the queue, unless that has already happened.
+func (c *cacheTurns) end(own *cacheTurn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	for _, key := range keys {
-		delete(c.byKey, key)
+	if i := slices.Index(c.queue, own); i >= 0 {
+		c.queue = slices.Delete(c.queue, i, i+1)
+		close(own.ended)
 	}
-	close(own.ended)
 }

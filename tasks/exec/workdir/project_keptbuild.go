@@ -58,6 +58,8 @@ type taskTimes struct {
 
 	plan    *timePlan // nil if the worker had kept no build products when the task began
 	results map[string]filetimes.Result
+
+	outdatesBuild bool // see filetimes.Store.NoteOutdated
 }
 
 type taskTimesKey struct{}
@@ -127,7 +129,8 @@ func (t *taskTimes) begin(ctx context.Context) {
 	defer t.plans.mu.Unlock()
 
 	key := timePlanKey{t.store(), t.a.Run, t.a.Task.Project.SentAt.UnixNano()}
-	if t.plan = t.plans.plans[key]; t.plan == nil {
+	isAlone := len(t.a.Task.Project.CacheDirs) > 0 // another attempt's plan would predate the last build
+	if t.plan = t.plans.plans[key]; t.plan == nil || isAlone {
 		plan, err := t.makePlan(ctx)
 		if err != nil {
 			return
@@ -155,6 +158,9 @@ func (t *taskTimes) end(ctx context.Context) {
 	t.plans.mu.Lock()
 	defer t.plans.mu.Unlock()
 	t.store().NoteEnd(t.plan.began, t.now(), t.results)
+	if t.outdatesBuild {
+		t.store().NoteOutdated()
+	}
 }
 
 // now returns the modification time that a newly written file would get. It asks the file system,

@@ -59,15 +59,11 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, runIn f
 		stored = storedNumbers.find(ctx, a, name)
 	}
 
-	// A cache directory may contain the path too. Wait for its user first, to be able to name that job.
-	if dirs := a.Task.Project.CacheDirs; len(dirs) > 0 && stored.used == 0 {
-		if isPostponed, err := cfg.awaitCacheDirs(ctx, a); isPostponed {
-			return tasks.Outcome{}
-		} else if err != nil {
-			return unready(ctx, err)
-		}
+	step := fmt.Sprintf(waitsForPath, stored.file)
+	if dirs := a.Task.Project.CacheDirs; len(dirs) > 0 && stored.used == 0 { // the directories may contain the path too
 		stored.used = 1
 		stored.file = dirs[0]
+		step = "is waiting for another task of this project, which has the path that -cache-dir needs"
 	}
 
 	prefix := filepath.Join(filepath.Dir(cfg.Root), name)
@@ -77,7 +73,7 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, runIn f
 	var err error
 	switch {
 	case stored.used > 0:
-		if postponed, err := awaitPath(ctx, a, usual, stored.file); postponed {
+		if postponed, err := awaitPath(ctx, a, usual, step); postponed {
 			return tasks.Outcome{}
 		} else if err != nil {
 			return unready(ctx, err)
@@ -118,9 +114,9 @@ func numbered(prefix string, number int) string { return prefix + "-" + strconv.
 const waitsForPath = "is waiting for another task of this project, because %.200q contains that task's path; " +
 	"hint: to run both at once, leave that file out with -exclude"
 
-// awaitPath takes the stable path that is in use in file, one of the attempt's files. If another
+// awaitPath takes the stable path that is in use in the attempt's files, with the status step. If another
 // attempt holds the path, awaitPath waits for it, or else postpones the attempt and returns true.
-func awaitPath(ctx context.Context, a *tasks.Attempt, path pathKey, file string) (isPostponed bool, _ error) {
+func awaitPath(ctx context.Context, a *tasks.Attempt, path pathKey, step string) (isPostponed bool, _ error) {
 	key := attemptKey{a.ID, a.N}
 	ready := holders.request(path, key)
 	if ready == nil {
@@ -128,7 +124,7 @@ func awaitPath(ctx context.Context, a *tasks.Attempt, path pathKey, file string)
 	}
 
 	wait := &tasks.Postponement{
-		Step:  fmt.Sprintf(waitsForPath, file),
+		Step:  step,
 		Ready: ready,
 		End:   func() { holders.withdraw(path, key) },
 	}

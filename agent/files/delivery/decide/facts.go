@@ -37,7 +37,7 @@ const (
 	IsReused      // it is an earlier result that -reuse found
 
 	// Facts about the destination.
-	InCache          // below a CACHEDIR.TAG, by which programs mark files that they can make again
+	InCache          // in a -cache-dir, or below a CACHEDIR.TAG, by which programs mark files that they can make again
 	IsCommandOutput  // this command writes its output or its job log there
 	IsClaimed        // this command has written another job's result there
 	WasDeliveredHere // the ledger records that the task was delivered to this destination

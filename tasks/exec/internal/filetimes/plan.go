@@ -77,6 +77,9 @@ type Record struct {
 	// Ends maps each Job.Began to the latest time at which a task of that job ended. Plan clears
 	// it.
 	Ends map[int64]int64
+
+	// IsOutdated makes the next Plan date all files as edited, in their order.
+	IsOutdated bool
 }
 
 // NoteEnd records that a task ended at the time end, and the files that it wrote. began is the
@@ -125,6 +128,9 @@ func (r *Record) Plan(job Job) {
 				r.planChanged(f, before, &job, editTime)
 				changed = append(changed, f)
 			}
+			if r.IsOutdated && !f.IsDir {
+				f.Shown = max(f.Shown, editTime)
+			}
 			all = append(all, f)
 		}
 	}
@@ -139,6 +145,7 @@ func (r *Record) Plan(job Job) {
 	r.SentAt = job.SentAt
 	r.Parts = job.Parts
 	r.Ends = nil
+	r.IsOutdated = false
 }
 
 // nextSecond returns the first time that looks later than t to tools that compare whole seconds,

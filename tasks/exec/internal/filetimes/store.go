@@ -22,6 +22,8 @@ type event struct {
 	Began   int64 // see Job.Began
 	End     int64 // 0: the task begins
 	Results map[string]Result
+
+	Outdates bool // the event is from NoteOutdated, and has no other fields
 }
 
 func (s Store) recordPath() string { return filepath.Join(string(s), "times") }
@@ -51,9 +53,12 @@ func (s Store) Load(now time.Time) *Record {
 			break
 		}
 
-		if e.End == 0 {
+		switch {
+		case e.Outdates:
+			r.IsOutdated = true
+		case e.End == 0:
 			running[e.Began]++
-		} else {
+		default:
 			running[e.Began]--
 			r.NoteEnd(e.Began, e.End, e.Results)
 		}
@@ -99,6 +104,9 @@ func (s Store) NoteBegin(jobBegan int64) error { return s.append(event{Began: jo
 func (s Store) NoteEnd(jobBegan int64, end time.Time, results map[string]Result) error {
 	return s.append(event{Began: jobBegan, End: end.UnixNano(), Results: results})
 }
+
+// NoteOutdated records that the build products don't match the uploaded files, although none was edited.
+func (s Store) NoteOutdated() error { return s.append(event{Outdates: true}) }
 
 func (s Store) append(e event) error {
 	var data bytes.Buffer
