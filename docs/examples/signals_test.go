@@ -50,6 +50,7 @@ func TestWorkerLeavesOnSIGTERM(t *testing.T) {
 	w1 := p.startNode("-name", "w1")
 	w2 := p.startNode("-name", "w2")
 	w1.await("that w2 has joined", func(line string) bool { return strings.HasPrefix(line, "* w2 ") })
+	w2.awaitLine("* w1 joined") // otherwise it has nobody to tell
 
 	w2.cmd.Process.Signal(syscall.SIGTERM)
 	if status := w2.status(); status != 0 {
