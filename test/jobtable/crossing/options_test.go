@@ -84,6 +84,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-in project -links copy", effect: sendsProjectWithOuterLink},
 	{flags: "-project-root . -project-max 1GiB -discard notes.tmp", topic: "-project", effect: runsInProject},
 	{flags: "-project -always", topic: "-project", effect: runsInProject},
+	{flags: "-project -cache-dir scratch", only: ofSubmit, topic: "-project", effect: runsInProject},
 	{flags: "-relative", effect: func(j *job) { j.inputName = inputPath }},
 	{flags: "-out-always report{#}", effect: func(j *job) { j.program.writesReport = true }},
 	{flags: "-env COLOUR=red", effect: setsVariable("COLOUR", "red")},
