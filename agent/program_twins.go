@@ -55,7 +55,9 @@ func (a *Agent) endTwin(ctx context.Context, owner *Agent, key string) bool {
 	}
 
 	local, isHeld := owner.master.JobWithKey(key)
-	if !isHeld || !local.IsWaiting || local.Kind != tasks.Function || local.Schedule != "" && !a.hasMade(local.Program) {
+	isWaitingCall := isHeld && local.IsWaiting && local.Kind == tasks.Function
+	isOthersSchedule := local.Schedule != "" && !a.hasMade(local.Program)
+	if !isWaitingCall || isOthersSchedule {
 		return false
 	}
 

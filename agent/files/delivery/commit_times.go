@@ -62,7 +62,8 @@ func (d *outputs) groupByTime() (groups []*writtenTogether) {
 	byTime := map[int64]*writtenTogether{}
 	for _, f := range d.files {
 		isStaged := f.isWanted && f.Mode.IsRegular() && f.staged != "" && f.staged != f.to.path
-		if !isStaged || d.isValue(f) || f.Change == filetree.Unchanged && !d.task.Reused {
+		keepsItsTime := f.Change == filetree.Unchanged && !d.task.Reused
+		if !isStaged || d.isValue(f) || keepsItsTime {
 			continue
 		}
 

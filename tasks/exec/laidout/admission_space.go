@@ -23,7 +23,7 @@ const (
 	spaceInterval = time.Second
 )
 
-// ErrNoSpace says that an attempt's files don't fit beside those of the running attempts.
+// ErrNoSpace says that an attempt's files don't fit while the other attempts are running.
 var ErrNoSpace = errors.New("the task's files don't fit on the disk while other tasks run")
 
 // ErrOvertaken is an ErrNoSpace for an attempt that would fit without the tasks that have started since

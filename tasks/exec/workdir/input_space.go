@@ -47,7 +47,7 @@ func inputBytes(t *tasks.Task) (bytes int64) {
 	return bytes
 }
 
-// handedBack is the outcome of an attempt whose files don't fit beside those of the running attempts.
+// handedBack is the outcome of an attempt whose files don't fit while the other attempts are running.
 // why is laidout.ErrNoSpace or wraps it.
 func handedBack(why error) tasks.Outcome {
 	cause := &tasks.Cause{Code: tasks.CauseNoSpace}
