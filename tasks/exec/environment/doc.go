@@ -28,7 +28,8 @@
 // or repaired copy of the files. The environment then has as many entries as it has had concurrent
 // attempts.
 //
-// A task with a project gets a copy, which is mounted at the setup's path.
+// A task with a project gets a copy, which is mounted at the setup's path. If it can't be mounted and
+// must be elsewhere (workdir.StablePathOf), the setup's path is a symbolic link to the copy.
 //
 // A Source that the setup doesn't see (Setup.WithoutCommit) is cached as a separate environment.
 // Its files form a second layer of the overlay or copy.

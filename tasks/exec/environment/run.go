@@ -191,8 +191,16 @@ func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layer
 		return process.Failure(ctx, err)
 	}
 
-	a.Preparing("is copying the setup's files")
 	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: layers, InputList: e.inputList()}
+	if stable := workdir.StablePathOf(ctx); stable != "" {
+		if err := os.Symlink(stable, e.task()); err != nil { // the setup's files may contain its path
+			return process.Failure(ctx, fmt.Errorf("path of the setup: %w", err))
+		}
+		defer kept.Of(ctx, a).CleanUp(func() { os.Remove(e.task()) }) // if this fails, clearTask removes it
+		view.Path = stable
+	}
+
+	a.Preparing("is copying the setup's files")
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
 		return d.WithWarnings(do(d, s))

@@ -58,12 +58,13 @@ func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bo
 		defer endTimes()
 
 		if hasEnvironment(a.Task) {
+			ctx = context.WithValue(ctx, stablePathKey{}, view.Path)
 			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
 		}
 		return RunIn(ctx, cfg, forProject(a, isShown), view, do)
 	}
 
-	if !isShown && !hasEnvironment(a.Task) {
+	if !isShown && needsStablePath(a.Task) {
 		return runAtStablePath(ctx, cfg, a, run)
 	}
 	return run(View{Sub: ProjectName, Shown: caches.home()})

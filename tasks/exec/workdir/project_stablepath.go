@@ -45,6 +45,21 @@ var (
 	storedNumbers pathNumbers
 )
 
+// needsStablePath reports whether a task whose project can't be mounted runs at a stable path. An image
+// has a fixed path of its own. A setup's path changes with its inputs, which matters only to a cache directory.
+func needsStablePath(t *tasks.Task) bool {
+	return t.Image == nil && (t.Setup == nil || len(t.Project.CacheDirs) > 0)
+}
+
+type stablePathKey struct{}
+
+// StablePathOf returns the View.Path that an attempt must use, or "" if any will do. It applies to the
+// contexts that Run passes to Environments.
+func StablePathOf(ctx context.Context) string {
+	path, _ := ctx.Value(stablePathKey{}).(string)
+	return path
+}
+
 // runAtStablePath runs an attempt whose project can't be mounted at the submitter's path, in a
 // directory that its project's other tasks get too. a's Project.Path must still be set. runIn runs
 // the attempt in a view.
