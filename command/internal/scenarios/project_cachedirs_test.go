@@ -66,7 +66,6 @@ func TestBuildInCacheDirSeesEveryEdit(t *testing.T) {
 		p.meanwhile = func() { p.edit("write,a,new"); p.edit("") }
 		p.build("-cache-dir target edit pause compile,a compile,b", "built a=old;built b=old;")
 
-		p.awaitNextSecond()
 		p.build("-cache-dir target edit compile,a compile,b", "built a=new;kept b=old;")
 		p.build("-cache-dir target edit compile,a compile,b", "kept a=new;kept b=old;")
 	})
@@ -167,7 +166,6 @@ func TestDroppedEditOutdatesCacheDir(t *testing.T) {
 		p.build(flags+"compile,a write,generated,old", "built a=1;")
 		p.build(flags+"compile,a write,generated,new", "kept a=1;")
 
-		p.awaitNextSecond()
 		p.build(flags+"compile,a", "built a=1;")
 		p.build(flags+"compile,a", "kept a=1;")
 	})

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // makeInCache imitates make with a build directory in ~/.cache. It copies a source there if that is newer than its
@@ -48,14 +47,6 @@ func makeProduct(spec *process.Spec, name, product string) error {
 	return err
 }
 
-// awaitNextSecond waits until the disk's clock has begun a new second. An edit that is built earlier
-// may still be in the future, and is then built again.
-func (p *projectPool) awaitNextSecond() {
-	for began := p.timeOnDisk().Unix(); p.timeOnDisk().Unix() == began; {
-		suite.PauseInRealTime()
-	}
-}
-
 // build runs a line on one worker, in a later tick of the disk's clock, and checks what makeInCache prints.
 func (p *projectPool) build(line, want string) {
 	p.t.Helper()
@@ -77,7 +68,6 @@ func TestKeptBuildSeesEditDuringJob(t *testing.T) {
 				p.build("edit pause make,a make,b", "built a=old;built b=old;")
 
 				p.build("edit make,b", "kept b=old;") // the edit must still count after a job that hasn't built it
-				p.awaitNextSecond()
 				p.build("edit make,a make,b", "built a=new;kept b=old;")
 				p.build("edit make,a make,b", "kept a=new;kept b=old;")
 			})
@@ -97,7 +87,6 @@ func TestKeptBuildSeesEditWithOldTime(t *testing.T) {
 		p.build("edit make,a make,b", "built a=old;built b=old;")
 
 		save("new")
-		p.awaitNextSecond()
 		p.build("edit make,a make,b", "built a=new;kept b=old;")
 		p.build("edit make,a make,b", "kept a=new;kept b=old;")
 	})

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -44,6 +45,7 @@ type timePlanKey struct {
 // It never changes.
 type timePlan struct {
 	began  int64                // the job's filetimes.Job.Began
+	due    time.Time            // when no edit is in the future any longer
 	times  map[string]time.Time // by name
 	byPart map[string]string    // maps the ID of each part with such files to a digest of their times
 }
@@ -78,6 +80,9 @@ func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldC
 
 	t := &taskTimes{plans: &caches.caches.times, caches: caches, a: a}
 	t.begin(ctx)
+	if t.plan != nil {
+		t.plan.awaitDue(t.began)
+	}
 	return context.WithValue(ctx, taskTimesKey{}, t), func() { t.end(context.WithoutCancel(ctx)) }
 }
 
@@ -190,6 +195,7 @@ func (t *taskTimes) noteStart(now time.Time) {
 func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 	record := t.store().Load(t.began)
 	job := filetimes.Job{SentAt: t.a.Task.Project.SentAt.UnixNano(), Began: t.began.UnixNano()}
+	job.WholeSeconds = runtime.GOOS == "darwin" || t.began.Nanosecond() == 0
 
 	for _, content := range partsOf(t.a.Task) {
 		part := filetimes.Part{ID: idOfPart(content)}
@@ -264,6 +270,7 @@ func readFilesOfPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content)
 
 func newTimePlan(job *filetimes.Job) *timePlan {
 	plan := &timePlan{began: job.Began, times: map[string]time.Time{}, byPart: map[string]string{}}
+	due := job.Began
 
 	for _, part := range job.Parts {
 		before := len(plan.times)
@@ -273,13 +280,24 @@ func newTimePlan(job *filetimes.Job) *timePlan {
 				plan.times[f.Name] = time.Unix(0, f.Shown)
 				fmt.Fprintf(digest, "%s\x00%d\x00", f.Name, f.Shown)
 			}
+			if lead := time.Duration(f.Shown - job.Began); lead > 0 && lead <= filetimes.MaxLead && f.Shown != f.Sent {
+				due = max(due, f.Shown)
+			}
 		}
 
 		if len(plan.times) > before {
 			plan.byPart[part.ID] = fmt.Sprintf("%x", digest.Sum(nil))
 		}
 	}
+
+	plan.due = time.Unix(0, due)
 	return plan
+}
+
+// awaitDue waits until the edits are in the past, or make would warn of clock skew. now is by the
+// file system's clock. Only a plan with filetimes.Job.WholeSeconds takes noticeable time.
+func (p *timePlan) awaitDue(now time.Time) {
+	time.Sleep(min(p.due.Sub(now), filetimes.MaxLead))
 }
 
 func (t *taskTimes) hasPlan() bool { return t != nil && t.plan != nil }

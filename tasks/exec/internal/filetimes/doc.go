@@ -11,9 +11,9 @@
 // been editing its own copy:
 //
 //   - An unchanged file keeps the time that it had in the last job.
-//   - An edited file is in a later second than anything that a task with the old version can have
-//     written. If the user's time meets that condition and isn't in the future, it stays. Otherwise
-//     the file gets the first such second, which may be just ahead.
+//   - An edited file is later than anything that a task with the old version can have written. It is
+//     in a later second if one has begun, and always with Job.WholeSeconds. If the user's time meets
+//     that condition and isn't in the future, it stays.
 //   - A file that the user gave an older time than the version it replaces keeps that time.
 //   - A result that comes back in the next upload gets the time at which the task wrote it.
 //   - Files stay in the order of their uploaded times, because the project may contain build products too.

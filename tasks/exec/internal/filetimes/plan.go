@@ -27,8 +27,8 @@ const (
 	resultLifetime = int64(30 * 24 * time.Hour)
 )
 
-// MaxLead is the most by which Plan dates an edit into the worker's future. That happens if the last
-// task ended in the same second, and the margin is for the steps that keep the files in order.
+// MaxLead is the most by which Plan dates an edit into the worker's future. That happens with
+// Job.WholeSeconds if the last task ended in the same second. The margin is for the steps that keep the files in order.
 const MaxLead = 2 * time.Second
 
 // File is a file or directory in an upload.
@@ -57,6 +57,9 @@ type Job struct {
 	SentAt int64 // by the submitter's clock
 	Began  int64 // by the worker's clock
 	Parts  []Part
+
+	// WholeSeconds is set if this worker's make or file system ignores fractions of a second.
+	WholeSeconds bool
 }
 
 // Result is a file that a task has written.
@@ -112,7 +115,7 @@ func (r *Record) Plan(job Job) {
 	}
 	r.LastEnd = min(r.LastEnd, job.Began)
 
-	editTime := r.editTime(earlier)
+	editTime := r.editTime(earlier, &job)
 
 	var all, changed []*File
 	names := map[string]bool{}
@@ -123,7 +126,7 @@ func (r *Record) Plan(job Job) {
 
 			before := earlier[f.Name]
 			if before != nil && f.isSameAs(before) {
-				r.planUnchanged(f, before)
+				r.planUnchanged(f, before, &job)
 			} else {
 				r.planChanged(f, before, &job, editTime)
 				changed = append(changed, f)
@@ -152,9 +155,18 @@ func (r *Record) Plan(job Job) {
 // such as Apple's make.
 func nextSecond(t int64) int64 { return t - t%second + second }
 
+// after returns a time that looks later than t. That is the next second, unless it lies in the future
+// and the worker can do without it. make warns of a file in the future, and builds it twice.
+func (job *Job) after(t int64) int64 {
+	if next := nextSecond(t); next <= job.Began || job.WholeSeconds {
+		return next
+	}
+	return t + step
+}
+
 // editTime returns the earliest time that makes a file look edited since the last task.
-func (r *Record) editTime(earlier map[string]*File) int64 {
-	first := nextSecond(r.LastEnd)
+func (r *Record) editTime(earlier map[string]*File, job *Job) int64 {
+	first := job.after(r.LastEnd)
 
 	// The last job's edits may have that time already, and Ninja remembers the times that it saw.
 	t := first
@@ -171,13 +183,13 @@ func (f *File) isSameAs(o *File) bool { return f.Sent == o.Sent && !f.hasOtherCo
 func (f *File) hasOtherContents(o *File) bool { return f.Size != o.Size || f.Sum != o.Sum }
 
 // planUnchanged plans a file that the last job had too.
-func (r *Record) planUnchanged(f, before *File) {
+func (r *Record) planUnchanged(f, before *File, job *Job) {
 	*f = *before
 
 	// A job from before the edit may have kept running, and built the old version since.
 	for began, end := range r.Ends {
 		if began < f.EditedAt {
-			f.Shown = max(f.Shown, nextSecond(min(end, r.LastEnd)))
+			f.Shown = max(f.Shown, job.after(min(end, r.LastEnd)))
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (d *desk) must(err error) {
 
 func (d *desk) start() *task {
 	began := d.tick()
-	job := Job{SentAt: d.now, Began: began, Parts: []Part{{}}}
+	job := Job{SentAt: d.now, Began: began, Parts: []Part{{}}, WholeSeconds: d.unit == second}
 	for _, f := range d.files {
 		job.Parts[0].Files = append(job.Parts[0].Files, f)
 	}
@@ -300,6 +300,18 @@ func TestEditIsBuiltByMakeThatComparesWholeSeconds(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestEditRightAfterJobIsBuiltOnce(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.pace = second / 100
+		d.wantBuilt("ab")
+
+		for _, name := range []string{"a", "b", "a"} {
+			d.save(name)
+			d.wantBuilt(name)
+		}
+	})
 }
 
 func TestEditsWithinOneSecondGetRisingTimes(t *testing.T) {
