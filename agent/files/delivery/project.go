@@ -210,13 +210,17 @@ func (r *Receiver) settleChangedMeanwhile() []note.Note {
 		return nil
 	}
 
-	meanwhile := r.states[len(r.states)-1].dir.SettleChangedMeanwhile()
+	last := r.states[len(r.states)-1]
+	meanwhile := last.dir.SettleChangedMeanwhile()
 	if meanwhile.Changed.Count == 0 {
 		return nil
 	}
 
 	hint := "if you use a tool like make, touch the changed sources and delete the changed build products"
-	if meanwhile.AreTouched {
+	switch {
+	case len(last.sent.CacheDirs) > 0: // the worker dates the edits for its build directory
+		hint = "to include them, run the job again"
+	case meanwhile.AreTouched:
 		hint = "if any of them are build products, delete them"
 	}
 	return []note.Note{note.New(note.ChangedMeanwhile, "the job's results don't reflect later local changes to %s; hint: %s", meanwhile.Changed, hint)}

@@ -33,6 +33,9 @@ func setupHint(o *jobflags.Job, t *api.TaskStatus) string {
 			continue
 		}
 
+		if o.IsInCacheDir(w) {
+			return printable.Text(tasks.Shorten(w, 200)) + " is in a -cache-dir, which a setup doesn't get; hint: use it in the command instead"
+		}
 		if _, err := os.Stat(w); err == nil {
 			how := strings.Replace(HowToSend(w), "-in", flag, 1)
 			return fmt.Sprintf("%s is a local file, and wasn't uploaded for the setup; hint: %s", printable.Text(tasks.Shorten(w, 200)), how)

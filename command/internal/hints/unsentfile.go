@@ -91,6 +91,11 @@ func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
 // uploading it. If adding one -in flag would fix the command, in is that flag's value. Otherwise it
 // is empty.
 func (h *MissingFiles) unsentText(file, how, in string) string {
+	if h.o.IsInCacheDir(file) {
+		return printable.Text(tasks.Shorten(file, 200)) + " wasn't uploaded, because of -cache-dir; " +
+			"hint: that directory starts empty on each worker, so run the job that fills it"
+	}
+
 	kind := "file"
 	if transfer.IsDir(transfer.InputFile{Path: file}) {
 		kind = "directory"

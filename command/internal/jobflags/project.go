@@ -56,6 +56,16 @@ func (o *Job) CacheDirFlag(f *cmdflag.Set) {
 // HasProject reports whether -project was given or implied.
 func (o *ProjectOptions) HasProject() bool { return o.project || o.projectRoot != "" }
 
+// IsInCacheDir reports whether a local file is at or below a -cache-dir. Call it after LocateProject.
+func (o *ProjectOptions) IsInCacheDir(file string) bool {
+	if o.located == nil {
+		return false
+	}
+
+	name, isInside := projectdir.NameOf(o.located, file)
+	return isInside && o.located.IsInCacheDir(name)
+}
+
 // checkProject rejects the flags that contradict -project.
 func (o *Job) checkProject() error {
 	switch {

@@ -170,3 +170,19 @@ func TestDroppedEditOutdatesCacheDir(t *testing.T) {
 		p.build(flags+"compile,a", "kept a=1;")
 	})
 }
+
+func TestHintsKnowOfCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,source write,target/app")
+
+		for _, steps := range []string{"lack,target/app fail", "lack,target/app fail target/app"} {
+			got := p.says(1, "submit -project -cache-dir target edit "+steps, "target/app wasn't uploaded, because of -cache-dir")
+			if strings.Contains(got, "-in ") {
+				t.Errorf("the hint advises -in: %s", got)
+			}
+		}
+
+		p.meanwhile = func() { p.edit("write,source,new"); p.edit("") }
+		p.inCacheDir(0, "", "pause write,result", "to include them, run the job again")
+	})
+}
