@@ -186,3 +186,16 @@ func TestHintsKnowOfCacheDir(t *testing.T) {
 		p.inCacheDir(0, "", "pause write,result", "to include them, run the job again")
 	})
 }
+
+func TestParentsOfCacheDirAreNoChange(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		const submit = "submit -on n2 -project -cache-dir a/b/c -cache-dir a/d -cache-dir empty/e edit "
+
+		p.edit("mkdir,empty")
+		p.run(0, submit+"write,a/b/c/x,1")
+		p.wantFiles("empty/")
+
+		p.says(0, submit+"list write,a/result,2", "a/b/c/x=1")
+		p.wantFiles("a/result=2 empty/")
+	})
+}

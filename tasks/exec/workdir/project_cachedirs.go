@@ -247,6 +247,19 @@ func (d *Dir) putAway(dirs []cacheDir) {
 		}
 		d.root.RemoveAll(dir.name)
 	}
+
+	for _, dir := range dirs {
+		d.removeNewParents(dir.name)
+	}
+}
+
+// removeNewParents removes the empty directories above name that the project didn't have.
+func (d *Dir) removeNewParents(name string) {
+	for dir := path.Dir(name); dir != "." && !d.baseline.had(dir); dir = path.Dir(dir) {
+		if info, err := d.root.Lstat(dir); err == nil && info.IsDir() {
+			d.root.Remove(dir) // fails if the task has left something there
+		}
+	}
 }
 
 // copyMatches copies the files that match the patterns from the cache entries to the project.
