@@ -228,6 +228,9 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 		}
 
 		t := *parsed.Task()
+		if t.Project != nil && len(t.Project.CacheDirs) > 0 {
+			return fmt.Errorf("%w: a batch has no cache directories, because its tasks run side by side; hint: submit a single task", tasks.ErrBadTask)
+		}
 		if err := (&converter{ctx: ctx, b: b.svc.backend, held: held}).settle(&t); err != nil {
 			return err
 		}

@@ -25,6 +25,7 @@ var foreignFlags = []struct{ words, needs, hint string }{
 	{"e environment extra-vars", "env", "to set an environment variable, use -env NAME=VALUE"},
 	{"env-file", "options", "pass each variable with -env NAME=VALUE, or list them in a file for -options"},
 	{"v volume", "project", "to upload files, use -project or -in FILE"},
+	{"cache-dir", "joblog", "map has no cache directories; only submit does"},
 	{"input upload copy", "in", "to upload a file, use -in FILE"},
 	{"o output download", "out", "to download a result, use -out GLOB; hint: for JSON output, use -json"},
 	{"w workdir cwd chdir", "dir", "to run in a directory on the worker, use -dir DIR; hint: to run in a copy of this one, use -project"},

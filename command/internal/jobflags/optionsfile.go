@@ -92,7 +92,7 @@ func (file *optionsFile) apply(f *cmdflag.Set) error {
 		return err
 	}
 
-	settings, err := flagfile.Parse(file.path, content, f.Names())
+	settings, err := flagfile.Parse(file.path, content, append(f.Names(), "cache-dir")) // applySetting explains that key
 	if err != nil {
 		return err
 	}
@@ -109,6 +109,8 @@ func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error 
 	switch {
 	case s.Flag == "options":
 		return fmt.Errorf("%s: an options file can't include another one; hint: copy its keys into this file", s.Position())
+	case s.Flag == "cache-dir" && f.Std.Lookup(s.Flag) == nil:
+		return fmt.Errorf("%s: map and calls of functions have no cache directories; hint: use this key only with submit", s.Position())
 	case choosesPool(s.Flag):
 		return fmt.Errorf("%s: an options file can't choose the agent or the pool; hint: pass -%s on the command line", s.Position(), s.Flag)
 	}

@@ -3,7 +3,12 @@
 package scenarios
 
 import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -197,5 +202,94 @@ func TestParentsOfCacheDirAreNoChange(t *testing.T) {
 
 		p.says(0, submit+"list write,a/result,2", "a/b/c/x=1")
 		p.wantFiles("a/result=2 empty/")
+	})
+}
+
+func TestListsHaveNoCacheDirs(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit(`write,options,{"cache-dir":["target"]}`)
+		for _, flags := range []string{"-options options", "-cache-dir target"} {
+			if got := p.line("map -project %s edit ::: list", flags); got.status == 0 || !strings.Contains(got.stderr, "no cache directories") {
+				t.Errorf("map %s gives %+v, want a refusal", flags, got)
+			}
+		}
+		p.says(0, "submit -project -options options edit list", " target/]")
+
+		_, err := p.Agent(submitter).Jobs().SubmitBatch(t.Context(), specWithCacheDir("list"), make([]agent.BatchItem, 2))
+		if !errors.Is(err, tasks.ErrBadTask) {
+			t.Errorf("SubmitBatch = %v, want ErrBadTask", err)
+		}
+
+		status, body := p.post("/v1/batches", `{"detached":true,"tasks":[`+p.taskWithCacheDir("list")+"]}")
+		if status != http.StatusBadRequest || !strings.Contains(body, "no cache directories") {
+			t.Errorf("a batch by HTTP gives %d %s, want a refusal", status, body)
+		}
+	})
+}
+
+func specWithCacheDir(steps string) agent.JobSpec {
+	return agent.JobSpec{
+		Task:    tasks.Task{Argv: strings.Fields("edit " + steps)},
+		Target:  tasks.Target{On: []string{"n2"}},
+		Project: &agent.Project{CacheDirs: []string{"target"}},
+	}
+}
+
+// taskWithCacheDir returns a task in JSON.
+func (p *projectPool) taskWithCacheDir(step string) string {
+	return fmt.Sprintf(`{"kind":"command","argv":["edit",%q],"project":{"path":%q,"cache_dirs":["target"]}}`, step, p.top)
+}
+
+func (p *projectPool) post(path, body string) (status int, answer string) {
+	request := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
+	request.Host = "agent"
+	request.Header.Set("Content-Type", "application/json")
+
+	recorder := httptest.NewRecorder()
+	p.api.ServeHTTP(recorder, request)
+	return recorder.Code, recorder.Body.String()
+}
+
+func TestGoAndHTTPShareCacheDirWithCommand(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,target/local")
+		jobs := p.Agent(submitter).Jobs()
+
+		job, err := jobs.Submit(t.Context(), specWithCacheDir("write,target/go,1 write,result,2"))
+		p.must(err)
+		_, err = jobs.Wait(t.Context(), job.Run)
+		p.must(err)
+		_, err = jobs.Fetch(t.Context(), job.Run, p.top)
+		p.must(err)
+		p.wantFiles("result=2 target/local=")
+
+		status, body := p.post("/v1/tasks", `{"target":{"on":["n2"]},"task":`+p.taskWithCacheDir("write,target/http,3")+"}")
+		if status >= http.StatusBadRequest {
+			t.Fatalf("a task by HTTP gives %d %s", status, body)
+		}
+		time.Sleep(time.Minute)
+
+		p.inCacheDir(0, "", "list", "[result=2 target/go=1 target/http=3]")
+	})
+}
+
+func TestRetryKeepsCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.inCacheDir(1, "", "list write,target/a,1 append,missing", "[target/]")
+
+		p.edit("write,missing")
+		p.says(0, "retry -wait -project last", "[missing= target/a=1]")
+	})
+}
+
+func TestCacheListsCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.inCacheDir(0, "", "large,target/a,xxx", "")
+		time.Sleep(time.Minute)
+
+		row := regexp.MustCompile(`cache-dir .*3(\.\d)? MiB.*/target\n`)
+		if got := p.run(0, "cache -on n2") + "\n"; !row.MatchString(got) {
+			t.Errorf("cache prints %q, want the directory with its kind and size", got)
+		}
 	})
 }
