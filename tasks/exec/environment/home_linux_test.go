@@ -29,6 +29,8 @@ type projectWorker struct {
 	project string // its directory exists, and the project does not
 	layer   []byte
 
+	cacheBytes int64 // for the next start
+
 	budget *budget.Budget
 	work   workdir.Config
 	stop   func()
@@ -56,7 +58,7 @@ func onAllWorkers(t *testing.T, test func(*testing.T, *projectWorker)) {
 }
 
 func newProjectWorker(t *testing.T, kind workerKind) *projectWorker {
-	w := &projectWorker{t: t, kind: kind, state: t.TempDir(), project: t.TempDir() + "/p"}
+	w := &projectWorker{t: t, kind: kind, state: t.TempDir(), project: t.TempDir() + "/p", cacheBytes: 1 << 30}
 	os.Chmod(filepath.Dir(w.state), 0o755) // for tasks of another user
 
 	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil && kind.mounts {
@@ -75,7 +77,7 @@ func newProjectWorker(t *testing.T, kind workerKind) *projectWorker {
 }
 
 func (w *projectWorker) start() {
-	w.budget = budget.New(budget.Config{Dir: w.state, Bytes: 1 << 30})
+	w.budget = budget.New(budget.Config{Dir: w.state, Bytes: w.cacheBytes})
 	w.work = workdir.Config{Root: w.state + "/work", HomeCaches: workdir.NewHomeCaches(w.state+"/homes", w.state+"/cache-dirs", w.budget, nil)}
 	if w.kind.otherUser && suite.Has(suite.OtherUsers) {
 		w.work.User = &process.User{Name: "nobody", UID: 65534, GID: 65534}

@@ -28,6 +28,8 @@ import (
 // record is in the project's entry, which may be evicted first. So the project's entry also has a file
 // kept/dirs/KEY, without which the directory starts empty.
 
+const marksName = "dirs"
+
 // cacheDir is one of Project.CacheDirs, held by one attempt.
 type cacheDir struct {
 	name string
@@ -109,7 +111,7 @@ func (h *heldCaches) tieToTimes(dir cacheDir, key string) error {
 	}
 	defer files.Close()
 
-	mark := path.Join("dirs", key)
+	mark := path.Join(marksName, key)
 	if _, err := files.Lstat(mark); err == nil {
 		return nil
 	}
@@ -118,6 +120,14 @@ func (h *heldCaches) tieToTimes(dir cacheDir, key string) error {
 		return err
 	}
 	return files.MkdirAll(mark, 0o700)
+}
+
+// untieFromTimes makes all cache directories of the project start empty. It needs no free space.
+func (h *heldCaches) untieFromTimes() {
+	if files, err := os.OpenRoot(h.files()); err == nil {
+		files.RemoveAll(marksName)
+		files.Close()
+	}
 }
 
 // runWithCacheDirs calls run while the attempt's cache directories are in the project. Afterwards it

@@ -147,7 +147,7 @@ func (t *taskTimes) begin(ctx context.Context) {
 		t.plans.plans[key] = plan
 		t.plan = plan
 	}
-	t.store().NoteBegin(t.plan.began) // if this fails, as on a full disk, the record is just less exact
+	t.checkRecorded(t.store().NoteBegin(t.plan.began))
 }
 
 // end records that the task has ended. If it was the first task to keep build products, its upload
@@ -162,9 +162,17 @@ func (t *taskTimes) end(ctx context.Context) {
 
 	t.plans.mu.Lock()
 	defer t.plans.mu.Unlock()
-	t.store().NoteEnd(t.plan.began, t.now(), t.results)
+	t.checkRecorded(t.store().NoteEnd(t.plan.began, t.now(), t.results))
 	if t.outdatesBuild {
-		t.store().NoteOutdated()
+		t.checkRecorded(t.store().NoteOutdated())
+	}
+}
+
+// checkRecorded handles the result of a write to the record, which fails on a full disk. A build could
+// then miss an edit, so the project's cache directories start empty.
+func (t *taskTimes) checkRecorded(err error) {
+	if err != nil {
+		t.caches.untieFromTimes()
 	}
 }
 
@@ -215,7 +223,7 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 	if t.writesOutsideCaches() {
 		t.keepEntry()
 	}
-	t.store().Save(record) // if this fails, the next job compares with the older record, and sees these edits again
+	t.checkRecorded(t.store().Save(record))
 	return newTimePlan(&job), nil
 }
 
