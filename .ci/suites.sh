@@ -4,7 +4,7 @@
 # prepare_NAME installs its tools before any suite runs. It runs again in that subshell, where it only sets variables.
 
 # These suites start real processes, and wait much of their time. In each list, the longest come first.
-waiting=(hosts chaos versions page mine python environments service platforms snakemake slurm images oracle pipe users)
+waiting=(hosts oracle chaos versions page mine python environments service platforms snakemake slurm images pipe users)
 # These start real processes too, but keep the processors busy.
 busy=(packages shuffled container unprivileged race release)
 # These only compute, so they can run at the lowest priority.

@@ -86,6 +86,7 @@ install_tools() {
   command -v python3 >/dev/null || missing+=(python3)
   /usr/bin/python3 -c 'import cloudpickle' 2>/dev/null || missing+=(python3-cloudpickle)
   command -v setpriv >/dev/null || missing+=(util-linux)
+  command -v mkfs.ext4 >/dev/null || missing+=(e2fsprogs)
   command -v sshd >/dev/null || missing+=(openssh-server)
   command -v sudo >/dev/null || missing+=(sudo)
   command -v groff >/dev/null || missing+=(groff-base)

@@ -3,5 +3,5 @@
 // A situation draws steps from a seed. Each step runs on three sides: here, which means without scagent, with a release,
 // and with this tree. While the first two sides agree, the third must agree with them.
 //
-// The situations are the rows of the tables in project.go and python/situations.py.
+// The situations are the rows of the tables in project.go, builds.go and python/situations.py.
 package main

@@ -21,7 +21,7 @@ var (
 	simSeeds  = flag.Uint64("sim.seeds", 5, "how many seeds each situation gets")
 	simLog    = flag.Bool("sim.log", false, "print what agents log")
 	only      = flag.String("run", "", "a regular expression that selects situations by name")
-	isVerbose = flag.Bool("v", false, "also print the differences between here and the release")
+	isVerbose = flag.Bool("v", false, "also print the differences between here and the release, and how commands end after a fault")
 )
 
 func main() {
@@ -77,6 +77,6 @@ func selectSituations(pattern string) ([]situation, error) {
 		return nil, err
 	}
 
-	all := slices.Concat(projectSituations, workerSituations(), python)
+	all := slices.Concat(projectSituations, workerSituations(), buildSituations(), python)
 	return slices.DeleteFunc(all, func(s situation) bool { return !wanted.MatchString(s.name) }), nil
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // outcome is the effect of a step on one side.
@@ -20,6 +21,7 @@ type outcome struct {
 	stdout string
 	stderr string            // is not compared, because it has the notices of scagent
 	files  map[string]string // a description, by path
+	took   time.Duration     // is not compared
 }
 
 // differences returns a line for each difference from the outcome here.

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/scagent/scagent/test/harness/hosts"
 )
 
 // process is the leader of a process group in a lab.
@@ -34,21 +32,29 @@ func (l *lab) start(cmd *exec.Cmd) (*process, error) {
 	return p, nil
 }
 
-func (p *process) kill() {
+func (p *process) hasEnded() bool {
 	select {
 	case <-p.done:
+		return true
 	default:
+		return false
+	}
+}
+
+func (p *process) kill() {
+	if !p.hasEnded() {
 		syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // an error means that it has ended
 	}
 }
 
-// sh runs a line in a directory of a host. It has no time limit, but gives up when an agent ends.
-func (l *lab) sh(ctx context.Context, h *hosts.Host, dir, line string) (outcome, error) {
+// sh runs a line in a directory of the user's machine. It has no time limit, but gives up when an agent ends.
+func (l *lab) sh(ctx context.Context, in *pool, dir, line string) (outcome, error) {
 	var stdout, stderr strings.Builder
-	cmd := h.Command("env", "-C", dir, "sh", "-c", line)
+	cmd := in.user.Command("env", "-C", dir, "sh", "-c", line)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 
+	began := time.Now()
 	p, err := l.start(cmd)
 	if err != nil {
 		return outcome{}, err
@@ -58,13 +64,13 @@ func (l *lab) sh(ctx context.Context, h *hosts.Host, dir, line string) (outcome,
 	for {
 		select {
 		case <-p.done:
-			return outcome{status: cmd.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String()}, nil
+			return outcome{status: cmd.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String(), took: time.Since(began)}, nil
 		case <-ctx.Done():
 			return outcome{}, fmt.Errorf("interrupted in: %s", line)
 		case <-time.After(time.Second):
 		}
 
-		if err := l.checkAgents(); err != nil {
+		if err := in.checkAgents(); err != nil {
 			return outcome{}, err
 		}
 	}

@@ -26,6 +26,9 @@ func (t *trial) explain(s side, got outcome) {
 	var lines []string
 	for _, done := range t.done {
 		lines = append(lines, "$ "+done.pool)
+		if done.mishap != nil {
+			lines = append(lines, "# "+done.mishap.String())
+		}
 	}
 
 	printSection("steps", strings.Join(lines, "\n"))

@@ -12,6 +12,9 @@ type situation struct {
 	name   string // FAMILY/NAME
 	steps  func(*dice) []step
 	worker workerKind
+
+	// staysOnWorker lists the directories that only the local run has.
+	staysOnWorker []string
 }
 
 func (s situation) family() string {

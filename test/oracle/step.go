@@ -13,6 +13,9 @@ type step struct {
 
 	// mayFail allows any status here. Otherwise a mistyped line would pass, because it fails on all sides.
 	mayFail bool
+
+	// mishap may be nil. The line of such a step must have the same effect if it runs twice.
+	mishap *mishap
 }
 
 // local runs a line on the user's host on all sides.

@@ -17,10 +17,10 @@ const (
 	regressed verdict = "REGRESSED"  // only this tree differs
 )
 
-// corrections are the situations that release 8 gets wrong. Their names begin so, and the local run alone judges them.
+// corrections are the situations that release 8 gets wrong or can't run. Their names begin so, and the local run alone judges them.
 var corrections = []string{
 	"project/cloned-dependency", "project/other-repository", "project/rare-checkout", "project/lines-of-bash", "project/stored-path",
-	"python/item-of-", "python/shared-parts",
+	"python/item-of-", "python/shared-parts", "build/",
 }
 
 func isCorrection(name string) bool {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs everyday situations without scagent, with the last release and with this tree. Where the first two agree, the third must too.
-# It needs root, iproute2, git, make and python3-cloudpickle. RELEASE=COMMIT compares with another release.
+# It needs root, iproute2, git, make, e2fsprogs, loop devices and python3-cloudpickle. RELEASE=COMMIT compares with another release.
 #
 #   test/suites/oracle.sh [-sim.from SEED] [-sim.seeds COUNT] [-sim.log] [-run REGEXP] [-v]
 set -euo pipefail
