@@ -193,8 +193,8 @@ func (d *disk) moveIn(staged, name string) error {
 	return err
 }
 
-// removeDir removes an empty directory.
-func (d *disk) removeDir(name string) error {
+// remove removes a file, a link or an empty directory.
+func (d *disk) remove(name string) error {
 	if err := d.openDir(path.Dir(name)); err != nil {
 		return err
 	}

@@ -120,6 +120,12 @@ func (v *delivery) keepDirsAbove(name string) {
 }
 
 func (v *delivery) remove(present []*subject) {
+	// Decide first, because the CACHEDIR.TAG may be among the removed files.
+	isDisposable := map[*subject]bool{}
+	for _, s := range present {
+		isDisposable[s] = !s.Present.IsDir() && !decide.NeedsBackup(s.holds)
+	}
+
 	var stayed filetree.NameList
 	for _, s := range present {
 		if s.Present.IsDir() && !isWholeRepository(s.name) {
@@ -129,7 +135,11 @@ func (v *delivery) remove(present []*subject) {
 			continue
 		}
 
-		if err := v.save(s); err != nil {
+		remove := v.save
+		if isDisposable[s] && s.Present.IsCurrent() {
+			remove = v.delete
+		}
+		if err := remove(s); err != nil {
 			v.addProblem(s.name, err)
 			return
 		}
@@ -153,7 +163,18 @@ func (v *delivery) removeDir(name string) error {
 			return err
 		}
 	}
-	return v.disk.removeDir(name)
+	return v.disk.remove(name)
+}
+
+// delete removes a file without a backup.
+func (v *delivery) delete(s *subject) error {
+	defer AfterStep()
+
+	if err := v.disk.remove(s.name); err != nil {
+		return err
+	}
+	v.hasChanged = true
+	return nil
 }
 
 func (v *delivery) save(s *subject) error {

@@ -149,3 +149,30 @@ func TestResultsAreRecognizedWithoutHome(t *testing.T) {
 		p.saysNothing("submit -q -out notes edit write,notes,3")
 	})
 }
+
+func TestUneditedResultInCacheIsNotBackedUp(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, made, edit, removed string
+		saved                       []string
+	}{
+		"result":           {made: "write,d/CACHEDIR.TAG write,d/notes,its", removed: "d/notes"},
+		"with its tag":     {made: "write,d/CACHEDIR.TAG write,d/.old/notes,its", removed: "d"},
+		"edited":           {made: "write,d/CACHEDIR.TAG write,d/notes,its", edit: "append,d/notes,+mine", removed: "d/notes", saved: []string{"its+mine"}},
+		"file of the user": {before: "write,d/notes,mine", made: "write,d/CACHEDIR.TAG", removed: "d/notes", saved: []string{"mine"}},
+		"without a tag":    {made: "write,d/notes,its", removed: "d/notes", saved: []string{"its"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inProjectPool(t, func(t *testing.T, p *projectPool) {
+				p.edit("write,source " + c.before)
+				p.run(0, "submit -q -project edit %s", c.made)
+				p.edit(c.edit)
+				p.run(0, "submit -q -project edit rm,%s", c.removed)
+
+				p.wantSaved(c.saved...)
+				if _, err := os.Lstat(c.removed); err == nil {
+					t.Errorf("%s wasn't removed", c.removed)
+				}
+			})
+		})
+	}
+}

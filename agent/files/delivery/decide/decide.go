@@ -12,7 +12,7 @@ type Action uint8
 
 // The actions.
 const (
-	Write    Action = iota // write the result; for a removal, move the local file to the backups
+	Write    Action = iota // write the result; for a removal, remove the local file (see NeedsBackup)
 	Refresh                // keep the local file, but give it the result's time and mode
 	Skip                   // keep the local file silently
 	Keep                   // keep the local file, and tell the user
@@ -193,6 +193,12 @@ func withCare(d Decision, holds Facts) Decision {
 
 // Removal decides what to do with a local project file that a task has removed.
 func Removal(holds Facts) Decision { return first(removalRules, holds) }
+
+// NeedsBackup reports whether a local project file must be backed up when a task has removed it. An
+// unedited result in a cache needn't be, because the build can make it again.
+func NeedsBackup(holds Facts) bool {
+	return !holds(InCache) || !holds(MadeByJob) || holds(IsDoubtful)
+}
 
 // Checkpoint decides whether one of a checkpoint's outermost files or directories may be written to
 // its path.
