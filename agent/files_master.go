@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/versions"
 )
 
 // masterContents implements master.Contents. The methods Hold, Release, Discard and Progress come
@@ -58,6 +59,10 @@ func (m masterContents) Reclaim(n int64) int64                 { return m.Blobs.
 func (m masterContents) Settle()                               { m.Blobs.Settle() }
 
 func (m masterContents) FreeBytes() int64 { return m.Blobs.FreeDiskBytes() }
+
+func (m masterContents) NoteVersion(j versions.Job)    { m.Blobs.NoteVersion(j) }
+func (m masterContents) EndUploads(hashes []string)    { m.Blobs.EndUploads(hashes) }
+func (m masterContents) DropSuperseded(j versions.Job) { m.Blobs.DropSuperseded(j) }
 
 func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, error) {
 	hash, size, err := m.Blobs.Take(ctx, bytes.NewReader(b), int64(len(b)))

@@ -190,6 +190,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.GatherTemp = a.contents.GatherTemp
 	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Relate = a.contents.Blobs.Relate
+	cfg.Versions = a.contents.Blobs
 	cfg.Holdings = a.contents.Blobs
 	cfg.Evict = a.contents.EvictValues
 	cfg.Store = a.contents.KeepValue

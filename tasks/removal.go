@@ -28,6 +28,10 @@ const (
 	RemovedForDisk RemovalReason = "disk"
 	// RemovedOnRequest means that a user or a program asked for the removal.
 	RemovedOnRequest RemovalReason = "request"
+	// RemovedForNewerJob means that the results of a later job of the same project were delivered.
+	RemovedForNewerJob RemovalReason = "newer_job"
+	// RemovedForNewerFailures means that three later jobs of the same project have failed.
+	RemovedForNewerFailures RemovalReason = "newer_failures"
 )
 
 var removalTexts = map[RemovalReason]string{
@@ -36,6 +40,9 @@ var removalTexts = map[RemovalReason]string{
 	RemovedForBytes:  "the agent had more results than -retain-bytes",
 	RemovedForDisk:   "the agent's disk was full",
 	RemovedOnRequest: "a user or a program requested it",
+
+	RemovedForNewerJob:      "a later job of the project replaced them",
+	RemovedForNewerFailures: "only a project's last three failed jobs keep their inputs",
 }
 
 // String returns a phrase that can follow "removed", such as "at 2026-01-05T08:00:00Z, because the

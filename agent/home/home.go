@@ -217,6 +217,7 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //	api-token              the token for the API over TCP, if the agent serves that
 //	hook-positions         for each hook and sender, the last event that started the hook (package hook)
 //	blobs-families.json    the blobs with each project's versions and results, which can supply its files
+//	blobs-versions.json    the last job that used each of those blobs, so that old versions can be removed
 //	blobs-senders.json     hosts with slow links, and the blobs from them that can supply chunks
 //
 // The directories are:

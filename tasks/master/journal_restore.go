@@ -394,6 +394,10 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 		e.EachFile(func(c *tasks.Content) { e.Bytes -= c.Size })
 		e.Files = nil
 	}
+	if m.retention.Note(id).LacksInputs {
+		e.TakeInputs()
+	}
+	rs.restoreProjectJob(e, rec)
 
 	e.EachFile(m.cfg.Contents.Hold)
 	m.retention.RestoreRecipe(id, rec)

@@ -113,7 +113,12 @@ func (singleRecords) retain(r *Run) {
 	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // store totals, so that lists needn't read many results or a large one
 		m.write(r.summaryLocked().record(e)) // if this write fails, lists read the results instead
 	}
+
+	e.Project = r.endedProjectJobLocked()
 	m.retention.Add(e, len(r.followers) > 0)
+	if e.Project != nil {
+		m.retention.ProjectJobEnded(e)
+	}
 }
 
 // encodeSubmissionLocked returns the record.Run of r, which was submitted as s.

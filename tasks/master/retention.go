@@ -17,6 +17,7 @@ import (
 func (m *Master) newRetention() *retention.Store {
 	c := &m.cfg
 	uses := retention.Config{Owner: (*itemOwner)(m), Journal: c.Journal, Contents: c.Contents, Clock: c.Clock, History: c.History}
+	uses.Versions, _ = c.Contents.(retention.Versions)
 	return retention.New(uses, rules.Limits{Age: c.Retain, Tasks: c.MaxRetained, Bytes: c.RetainBytes})
 }
 
@@ -25,6 +26,7 @@ type itemOwner Master
 
 func (m *itemOwner) Retained(e *retention.Item) {
 	m.checkpoints.retain(e)
+	e.Producers = m.consumers.own[e.ID]
 	if !e.HasFailed {
 		delete(m.consumers.own, e.ID)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/versions"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -59,6 +60,7 @@ type attempt struct {
 	result      wire.Result     // when finished: the outcome
 	files       []tasks.Content // when finished: the files of the outcome, which the worker keeps
 	stored      *stored         // when finished: its entry in the outbox, or nil
+	version     *versions.Job   // when finished: the version of a project that it has used, or nil
 	expire      *time.Timer     // gives the attempt up; runs while link is nil
 	preparation *preparation    // nil unless it has started and may need preparation
 	aside       *postponement   // set while it is postponed and has given up its slots

@@ -51,6 +51,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	a.phase = wire.Finished
 	a.result = result
 	a.files = files
+	a.version = a.versionOf(o)
 	a.checkpoints.endLocked(o)
 	if w.closed && (a.stop.isGivenUp() || a.isIncompleteSuccess(o)) { // Close may have been called since w.complete
 		a.stop.add(byDrop, tasks.StopKill)

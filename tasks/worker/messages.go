@@ -224,6 +224,7 @@ func (w *Worker) Ack(l *wire.Link, ks []wire.Key) {
 	defer w.mu.Unlock()
 	for _, k := range ks {
 		if a := w.attemptOfLocked(l, k); a != nil && a.phase == wire.Finished {
+			w.dropOldVersionsLocked(a)
 			w.forgetLocked(a)
 		}
 	}

@@ -157,6 +157,8 @@ type Config struct {
 	// Relate adds a blob from Keep to a family of related blobs, as blob.Store.Relate does. It may
 	// be nil.
 	Relate func(family string, m blob.Member)
+	// Versions removes the old versions of projects from the cache. By default they remain cached.
+	Versions VersionStore
 	// KeepTemp takes ownership of a temporary output, which stays on this worker (see
 	// tasks.Task.OutputsTemp).
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)

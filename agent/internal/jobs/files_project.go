@@ -4,11 +4,27 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
+
+// dropOldVersions removes the earlier versions of t's project from this agent's cache, once the
+// keepers have accepted t. They have their own copies, and this agent's master never sees the job.
+func (svc *Service) dropOldVersions(t *tasks.Task) {
+	cache := svc.cfg.Layers()
+	version := project.VersionOf(t, time.Now())
+	if cache == nil || version == nil {
+		return
+	}
+
+	cache.NoteVersion(*version)
+	cache.EndUploads(version.Inputs)
+	cache.DropSuperseded(*version)
+}
 
 // OpenKeptResult downloads and opens the output called name of a project job that the keepers
 // manage. It transfers only the files that this agent doesn't already have from projects that it

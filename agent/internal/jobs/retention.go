@@ -51,6 +51,9 @@ func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) 
 
 	explained := *api.ErrorOf(err)
 	explained.Message += "; note: the job's files were removed " + job.Removed.String()
+	if job.Removed.Reason == tasks.RemovedForNewerFailures {
+		explained.Message += "; hint: to retry it with your current files, run: scagent retry -project " + id.Short()
+	}
 	return &explained
 }
 

@@ -135,9 +135,13 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	defer held.release()
 	held.holdNamed(body)
 
-	return owners.uploadNew(ctx, func(ctx context.Context) (*http.Response, error) {
+	res, err := owners.uploadNew(ctx, func(ctx context.Context) (*http.Response, error) {
 		return owners.submitToPool(ctx, pool, c, bytes.NewReader(body))
 	})
+	if err == nil && res != nil && res.StatusCode < http.StatusMultipleChoices {
+		svc.dropOldVersions(&s.Task)
+	}
+	return res, err
 }
 
 // accepted builds the response to a submission from the backend's result. If a job with the same

@@ -44,6 +44,7 @@ const (
 func (s *Store) UseChunks() {
 	s.senders = loadSenders(s.dir + sendersFile)
 	s.families = loadFamilies(s.dir + familiesFile)
+	s.versions = loadVersions(s.dir + versionsFile)
 }
 
 // base is an open blob that may share chunks with a blob that is being downloaded. It is not held,

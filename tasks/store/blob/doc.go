@@ -73,6 +73,7 @@
 //   - A fetched blob stays in the cache for the next Fetch. Package budget evicts the least
 //     recently used blobs that nobody holds. PutCached adds a blob to this cache, and PutRetained
 //     does so when the blob's job has ended.
+//   - A cached blob that only old versions of a project use is removed early (DropSuperseded).
 //
 // A user may delete the directory at any time. The Store recreates it, and Fetch repeats its
 // download.
@@ -89,6 +90,7 @@
 //	DIR/incoming-NAME-N        an incomplete download of the blob with this hash or name
 //	DIR/incoming-N             any other incomplete blob; Open removes it
 //	DIR-families.json          the members of each family (Kin)
+//	DIR-versions.json          the blobs that each project's jobs have used (NoteVersion)
 //	DIR-senders.json           the hosts on slow links, and their blobs' hashes
 //	DIR-bases/HASH             a base kept by KeepBases
 package blob

@@ -42,8 +42,9 @@ func (s *Store) CacheResult(name, hash string) {
 	result := s.blobs[name]
 	isWanted := result != nil && result.staged && s.lacksLocked(hash)
 	var kin *Kin
-	if result != nil {
+	if result != nil && tasks.IsHash(hash) {
 		kin = result.kin
+		result.cachedAs = hash
 	}
 	s.lastN++
 	path := filepath.Join(s.dir, fmt.Sprintf("%s-%d%s", hash, s.lastN, cached))

@@ -73,9 +73,10 @@ type Store struct {
 
 	lostTrials sync.Map // lostTrial by host
 
-	senders  *senders   // nil without UseChunks or KeepBases
-	families *families  // nil without UseChunks
-	kept     *keptBases // nil without KeepBases
+	senders  *senders         // nil without UseChunks or KeepBases
+	families *families        // nil without UseChunks
+	versions *projectVersions // nil without UseChunks
+	kept     *keptBases       // nil without KeepBases
 	indexes  indexes
 	lists    sync.Map // *description by descriptionKey, while being computed and for listTime afterwards
 
@@ -132,6 +133,8 @@ type entry struct {
 	leftovers *leftoverSet // constant; nil unless it came from Leave
 
 	isRetained bool // it came from PutRetained, and enters the cache when it expires
+
+	cachedAs string // the hash that CacheResult has given to a staged blob, or empty
 
 	pins       int  // how many of the holds are from HoldTemp
 	freshHolds int  // how many of the holds end after FreshTime
@@ -298,6 +301,7 @@ func (s *Store) Close() error {
 	s.Settle()
 	s.senders.close()
 	s.families.close()
+	s.versions.close()
 	return nil
 }
 

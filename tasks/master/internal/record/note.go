@@ -11,6 +11,8 @@ type Note struct {
 	Removal    *tasks.Removal `codec:",omitempty"` // the most recent removal of its files, values or output
 	IsStripped bool           `codec:",omitempty"` // its files were all removed, including inputs
 	IsRead     bool           `codec:",omitempty"` // a client has read its values and output
+
+	LacksInputs bool `codec:",omitempty"` // its inputs were removed, but its outputs may remain
 }
 
 // Trace is what remains of a removed job. It keeps the job's name from resolving to an older job.

@@ -29,6 +29,7 @@ func (*disk) Removing(*Item, tasks.Removal)                       {}
 func (*disk) Overdue([]*Item)                                     {}
 func (*disk) IsLastRun(*Item) bool                                { return false }
 func (*disk) RemoveCheckpoints(tasks.ID)                          {}
+func (*disk) Producers(func(tasks.ID) bool)                       {}
 func (*disk) RemoveUnreadOutput(int64, tasks.RemovalReason) int64 { return 0 }
 func (*disk) Go(func(context.Context))                            {}
 func (*disk) OutputBytes() int64                                  { return 0 }

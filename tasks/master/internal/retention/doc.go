@@ -8,6 +8,7 @@
 //
 // review.go applies the rules. remove.go removes records, and bulk.go removes bulk, which means
 // files, large values and long output. notes.go remembers when and why data was removed.
+// projects.go removes the files of a project's earlier jobs.
 //
 // The package has no lock, and never blocks. The master's lock guards a Store and its items.
 package retention

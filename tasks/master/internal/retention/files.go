@@ -70,6 +70,10 @@ func (s *Store) ReleaseFiles(item, id tasks.ID, fate Fate) {
 	case e.Durable:
 		s.RecordFetched(id, 0)
 	}
+
+	if e.Project != nil && fate == DeliveredToOwner {
+		s.supersede(e)
+	}
 }
 
 // takeOutputs removes a task's output files from e and returns them. The task's inputs stay in e.

@@ -44,6 +44,9 @@ type Item struct {
 
 	unasked map[tasks.ID]bool // the tasks whose only output is project.KeptChanges
 
+	Project   *ProjectJob // nil unless its only task has a project
+	Producers []tasks.ID  // the jobs and tasks whose files it has used
+
 	hasClient bool
 	isFetched bool // its last client has fetched the files
 	isOverdue bool // the Owner has been told that it is overdue

@@ -37,6 +37,10 @@ type Owner interface {
 
 	RemoveCheckpoints(job tasks.ID)
 
+	// Producers yields the jobs and tasks whose files are used by a job that hasn't succeeded, or by
+	// a job on another node.
+	Producers(yield func(tasks.ID) bool)
+
 	// Go runs a function in the background, unless the owner is closed. The context ends with the owner.
 	Go(func(context.Context))
 }
@@ -54,11 +58,12 @@ type Contents interface {
 	Discard(*tasks.Content)
 }
 
-// Config contains the dependencies of a Store. Only History may be nil.
+// Config contains the dependencies of a Store. Only Versions and History may be nil.
 type Config struct {
 	Owner    Owner
 	Journal  Journal
 	Contents Contents
+	Versions Versions
 	Clock    *uptime.Clock
 	History  *history.Log
 }

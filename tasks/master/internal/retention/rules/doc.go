@@ -9,6 +9,8 @@
 //  4. A detached job's results are kept for seven days, and a schedule's last run is kept until the
 //     next one (job.go).
 //  5. A command that needs removed bulk fails, and reports when and why the bulk was removed.
+//  6. A project's delivered results are removed when a later job's are delivered, and only its last
+//     few failures keep their inputs (projects.go in package retention).
 //
 // Unfetched files are never removed to make space for others. New tasks wait instead.
 //
