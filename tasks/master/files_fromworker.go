@@ -414,7 +414,9 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 			break
 		}
 
-		if files[i].Size > smallFileBytes || len(files) == 1 {
+		// One large file fills the link, unless it comes as differences, which takes several steps.
+		fillsLink := files[i].Size > smallFileBytes && f.kin.family == ""
+		if fillsLink || len(files) == 1 {
 			fetch(i)
 		} else {
 			wg.Go(func() { fetch(i) })

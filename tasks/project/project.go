@@ -5,7 +5,8 @@
 // that only their new files are transferred. Each part is an input of the task with a reserved
 // name. Together the parts list the entries in the order of [Compare], without hard links. So an
 // edit changes only one part, and a worker can find a file without reading the other parts. The
-// task's other inputs override entries of the same name in the parts.
+// task's other inputs override entries of the same name in the parts. Large results of earlier jobs
+// may stay outside the parts (loose.go).
 //
 // Because the files are packed, the journal, the keepers and the caches handle only a few blobs per
 // job, however many files it has. Listings affect only the transfer: the receiver rebuilds the same

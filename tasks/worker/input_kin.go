@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// withKin returns the context for downloading the input c. If c is one of the archives of t's
+// withKin returns the context for downloading the input c. If c is a part or a loose file of t's
 // project, the context lets the download reuse files from earlier versions of the project and from
 // their results.
 func withKin(ctx context.Context, t *tasks.Task, c *tasks.Content) context.Context {
@@ -21,10 +21,18 @@ func withKin(ctx context.Context, t *tasks.Task, c *tasks.Content) context.Conte
 	for _, part := range project.AllParts(t) {
 		parts = append(parts, part.Blob)
 	}
-	if !slices.Contains(parts, c.Blob) {
+	kin := blob.Kin{Family: project.Family(t), Siblings: parts}
+	for _, in := range project.LooseFiles(t.Inputs) {
+		kin.Siblings = append(kin.Siblings, in.Blob)
+		if in.Blob == c.Blob {
+			kin.Name = in.Name
+		}
+	}
+
+	if !slices.Contains(kin.Siblings, c.Blob) {
 		return ctx
 	}
-	return blob.WithKin(ctx, blob.Kin{Family: project.Family(t), Siblings: parts})
+	return blob.WithKin(ctx, kin)
 }
 
 // kinOf returns withKin bound to t, in the form that package prefetch expects.

@@ -65,7 +65,7 @@ func descriptorsOf(t *tasks.Task) int {
 			n++
 		}
 	}
-	return n
+	return n + len(project.LooseFiles(t.Inputs))
 }
 
 // takeDescriptors allots file descriptors to a, and reports whether it may start at once. If not, a

@@ -139,6 +139,8 @@ func (d *outputs) wasAskedFor(name string) bool {
 	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
 }
 
+func (*outputs) hasAlready(*stage, *arrival) bool { return false }
+
 func (d *outputs) dirNear(f *arrival) (string, error) {
 	dir := f.to.parent()
 	if !f.isWanted {

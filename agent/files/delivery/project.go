@@ -74,7 +74,7 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 		return append(notes, refusal...), err
 	}
 
-	site := &projectSite{top: to.Top(), origin: t.Origin.Unescaped(), hasFailed: t.State != tasks.StateDone, isAlways: p.isAlways}
+	site := &projectSite{top: to.Top(), origin: t.Origin.Unescaped(), hasFailed: t.State != tasks.StateDone, isAlways: p.isAlways, isCopy: isCopy}
 	s := newStage(r, t, site)
 	defer s.remove()
 

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,8 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -21,7 +24,9 @@ type projectSite struct {
 	origin    tasks.Origin
 	hasFailed bool
 	isAlways  bool
+	isCopy    bool // top needn't be the project
 
+	results      *sums.Index // cached by hasAlready
 	exists       bool
 	omittedLinks filetree.NameList
 }
@@ -44,6 +49,19 @@ func (p *projectSite) dirNear(*arrival) (string, error) {
 		p.exists = true
 	}
 	return p.top, nil
+}
+
+func (p *projectSite) hasAlready(s *stage, f *arrival) bool {
+	wasSent := func(sent *filetree.Former) bool { return sent.Name == f.Name && sent.Sum == f.hash && !sent.Added }
+	if p.isCopy || f.hash == "" || !slices.ContainsFunc(s.formers, wasSent) || s.hasHardLinkTo(f) {
+		return false
+	}
+
+	if p.results == nil {
+		p.results = projectdir.OpenResults(p.top)
+	}
+	sum, isKnown := p.results.Remembered(filepath.Join(p.top, f.Name))
+	return isKnown && hex.EncodeToString(sum[:]) == f.hash
 }
 
 func (p *projectSite) stageDir(s *stage) (string, error) {
@@ -102,10 +120,10 @@ func (p *projectSite) omission() error {
 }
 
 func addEntry(c *inplace.Changes, f *arrival) error {
-	entry := inplace.Entry{Name: f.Name, Mode: f.Mode, ModTime: f.ModTime, Size: f.Size, NoPermissions: f.NoPermissions}
+	entry := inplace.Entry{Name: f.Name, Mode: f.Mode, ModTime: f.ModTime, Size: f.Size, NoPermissions: f.NoPermissions, Hash: f.hash}
 
 	switch {
-	case f.Mode.IsDir():
+	case f.Mode.IsDir(), f.isOnlyTouched:
 	case f.staged == "":
 		return fmt.Errorf("%s: the worker didn't send its contents", f.Name)
 	default:

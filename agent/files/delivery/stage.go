@@ -45,6 +45,9 @@ type site interface {
 	admit(f *arrival) error
 	// dirNear returns an existing directory on the disk of a file's destination.
 	dirNear(f *arrival) (string, error)
+	// hasAlready reports whether a file with a hash needs no download, because only its time or mode
+	// has changed.
+	hasAlready(s *stage, f *arrival) bool
 }
 
 // arrival is a file, directory or link that a task returned, with its state during delivery.
@@ -53,6 +56,9 @@ type arrival struct {
 	isWanted bool   // it is selected, and nothing has failed for it
 	isInTree bool   // it came in a tree; otherwise Entry.Change is unknown
 	staged   string // its temporary path, once its content is complete
+	hash     string // the SHA-256 of a file that came as a blob, in hex
+
+	isOnlyTouched bool // it has the uploaded contents, which the local file still has, so it isn't staged
 
 	// The remaining fields aren't used for projects.
 	to        destination
@@ -188,6 +194,10 @@ func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error 
 		return nil
 	}
 
+	f.hash = out.Blob
+	if f.isOnlyTouched = s.site.hasAlready(s, f); f.isOnlyTouched {
+		return nil
+	}
 	if s.mayBePresent(f, out.Size) && s.keepIfPresent(f, digest.OfContent(&tasks.Content{Inline: out.ContentBase64, Blob: out.Blob})) {
 		return nil
 	}
@@ -204,13 +214,12 @@ func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error 
 	if s.isTemp {
 		content = newVerifiedFile(content, out)
 	}
-	return s.stageFile(f, func(to *os.File) error { return filetree.CopyExactly(to, content, out.Size) })
+	return s.stageFile(f, func(to *os.File) error { return copyToDisk(to, content, out.Size) })
 }
 
 // hasHardLinkTo reports whether a wanted file is a hard link to f, which is downloaded separately.
-// Such links occur only in reused results.
 func (s *stage) hasHardLinkTo(f *arrival) bool {
-	return s.task.Reused && slices.ContainsFunc(s.files, func(link *arrival) bool { return link.isWanted && link.Same == f.Name })
+	return slices.ContainsFunc(s.files, func(link *arrival) bool { return link.isWanted && link.Same == f.Name })
 }
 
 // hasContent reports whether a regular file here has the bytes of an output.
@@ -308,6 +317,7 @@ func (s *stage) stageHardLink(f *arrival) error {
 	if same == nil || same.staged == "" || !same.Mode.IsRegular() {
 		return fmt.Errorf("%s: it's a hard link to %.200q, which wasn't downloaded", cmp.Or(f.to.path, f.Name), f.Same)
 	}
+	f.hash = same.hash
 
 	at, err := s.temporaryPath(f)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -56,6 +57,8 @@ type delivery struct {
 	unsynced    []string // paths of files that still need a sync
 	rights      local.Rights
 	placed      local.Placed
+	hashed      []Entry     // the placed files whose hashes are known
+	hashes      *sums.Index // cached by knownHashes
 	decided     note.Decided
 	done        ledger.Delivery
 }
@@ -254,6 +257,8 @@ func (v *delivery) record(outcome error) error {
 	if err := v.syncUnplaced(); err != nil {
 		return err
 	}
+
+	v.rememberHashes()
 
 	done := v.done
 	done.IsWhole = !v.IsPartial && (outcome == nil || v.hasConflict)

@@ -112,9 +112,11 @@ type Entry struct {
 	ModTime  time.Time
 	Size     int64
 	Checksum uint64 // set by Deliver; 0 if there is none
-	Staged   string // its name in the stage; empty for a directory
+	Staged   string // its name in the stage; empty for a directory, and for a file that still has the uploaded contents
 
 	NoPermissions bool // see filetree.Entry
+
+	Hash string // the SHA-256 of a file in hex, or "" if it isn't known
 }
 
 // Report says what a delivery has done.

@@ -27,6 +27,7 @@ func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File
 	s := &subject{v: v, name: name}
 	s.Sent = v.sentFile(name)
 	s.Present = local.With(v.disk.root, name, here)
+	v.recallHash(name, s.Present)
 	s.Arriving = arriving
 	s.Path = filepath.Join(v.top, name)
 	s.Ledger = v.ledger
@@ -43,7 +44,13 @@ func (v *delivery) sentFile(name string) *filetree.Former {
 }
 
 // stagedFile returns the staged file for e, or nil if it is no longer in the stage.
-func (v *delivery) stagedFile(e *Entry) *local.File { return local.At(v.disk.root, v.stagedName(e)) }
+func (v *delivery) stagedFile(e *Entry) *local.File {
+	f := local.At(v.disk.root, v.stagedName(e))
+	if f != nil {
+		f.SetSum(e.Hash)
+	}
+	return f
+}
 
 func (s *subject) holds(fact decide.Fact) bool {
 	v := s.v

@@ -35,6 +35,9 @@ func (v *delivery) place(e *Entry) error {
 	if e.Mode.IsDir() {
 		return v.placeDir(e)
 	}
+	if e.Staged == "" {
+		return v.touch(e)
+	}
 
 	arriving := v.stagedFile(e)
 	if arriving == nil { // a command that was killed has already placed it
@@ -117,6 +120,9 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 	if isResult {
 		v.placed.Add(e.Name, s.Arriving, s.isEdit()) // recorded only if the file ends up with the entry's time
 	}
+	if e.Hash != "" && s.Holds(decide.AsArriving) {
+		v.noteHashed(e)
+	}
 	v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name)) // a killed command may have written it
 
 	if !isNew {
@@ -129,6 +135,35 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 		}
 	}
 	return v.discard(e)
+}
+
+// touch handles a file that the task has rewritten with the uploaded contents. If the user or another
+// task has written the local file since, it stays as it is.
+func (v *delivery) touch(e *Entry) error {
+	here, err := v.disk.lookUp(e.Name)
+	if here == nil {
+		return err
+	}
+
+	s := v.subjectAt(e.Name, here, nil)
+	if s.isNewHere() || !s.Holds(decide.AsSent) {
+		return nil
+	}
+	v.written[e.Name] = true
+	isEdit := s.isEdit()
+
+	if v.setsMode(e) && here.Mode().Perm() != e.Mode {
+		if err := v.disk.root.Chmod(e.Name, e.Mode); err != nil {
+			return err
+		}
+	}
+	v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // fails if another user owns the file
+
+	v.placed.Add(e.Name, local.At(v.disk.root, e.Name), isEdit)
+	v.noteHashed(e)
+	v.unsynced = append(v.unsynced, s.Path)
+	v.report.Written = append(v.report.Written, s.Path)
+	return nil
 }
 
 func (v *delivery) append(e *Entry, s *subject) error {
@@ -192,6 +227,7 @@ func (v *delivery) moveIn(e *Entry, s *subject) error {
 	v.hasChanged = true
 	v.written[e.Name] = true
 	v.placed.Add(e.Name, s.Arriving, s.isEdit())
+	v.noteHashed(e)
 	if !v.isSynced {
 		v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name))
 	}

@@ -52,7 +52,7 @@ func checksumOf(file string) uint64 {
 // detected again if this command is killed too.
 func (c *Changes) dropTornFiles(top, stage string) (isIncomplete bool) {
 	c.Entries = slices.DeleteFunc(c.Entries, func(e Entry) bool {
-		if !e.Mode.IsRegular() || checkName(&e) != nil {
+		if !e.Mode.IsRegular() || e.Staged == "" || checkName(&e) != nil {
 			return false
 		}
 

@@ -11,6 +11,7 @@ import (
 	"math"
 	"math/bits"
 	"os"
+	"slices"
 	"sync/atomic"
 	"syscall"
 
@@ -43,18 +44,27 @@ type Part struct {
 // range of entries that it splits, so an edit leaves the other parts unchanged. The target weight
 // is a power of two, so it rarely changes either.
 func (l *Listing) divide() {
-	total := uint64(l.Size.Bytes+l.RepositoryBytes) + uint64(len(l.entries))*entryWeight
+	entries := l.entries
+	if isLoose := func(e entry) bool { return e.isLoose }; slices.ContainsFunc(entries, isLoose) {
+		entries = slices.DeleteFunc(slices.Clone(entries), isLoose)
+	}
+
+	var total uint64
+	for i := range entries {
+		total += entries[i].weight()
+	}
+	l.Parts = nil
 	partWeight := max(minPartWeight, uint64(1)<<bits.Len64(total/usualParts))
 
 	begin := 0
 	cutBefore := func(end int) {
 		if end > begin {
-			l.addParts(l.entries[begin:end], partWeight*3/2)
+			l.addParts(entries[begin:end], partWeight*3/2)
 			begin = end
 		}
 	}
 
-	for i, e := range l.entries {
+	for i, e := range entries {
 		weight := e.weight()
 		if weight >= partWeight/2 { // isolate a large file, so that nearby edits don't cause it to be reread
 			cutBefore(i)
@@ -65,7 +75,7 @@ func (l *Listing) divide() {
 			cutBefore(i + 1)
 		}
 	}
-	cutBefore(len(l.entries))
+	cutBefore(len(entries))
 
 	if len(l.Parts) == 0 { // a function call without parts would use the parts of its setup
 		l.Parts = []*Part{{listing: l}}

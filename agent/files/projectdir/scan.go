@@ -69,6 +69,7 @@ type entry struct {
 	content []byte // if not nil, used instead of the file's contents
 
 	isEmptied bool // a directory whose entries are left out
+	isLoose   bool // it is in none of the parts
 }
 
 // Scan lists the current contents of a project. If the project exceeds the size limits, the error

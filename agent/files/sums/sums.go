@@ -113,6 +113,31 @@ func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest
 	return sum, nil
 }
 
+// Remember caches the checksum of a file that the caller has just written and dated back, provided
+// that it still has that size and date. A later write is noticed at once, because it changes the date.
+func (x *Index) Remember(path string, size int64, date time.Time, sum digest.Sum) {
+	now, err := stampOf(path)
+	if err != nil || now.Size != size || now.Modified != date.UnixNano() || now.Modified == now.Changed {
+		return
+	}
+
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.entries[path] = entry{now, sum[:], x.today}
+	x.changed = true
+}
+
+// Forget drops the checksum of a file that no longer exists.
+func (x *Index) Forget(path string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	if _, found := x.entries[path]; found {
+		delete(x.entries, path)
+		x.changed = true
+	}
+}
+
 // hasWriter reports whether a program has the file open for writing. Such a program could write
 // through a memory map without updating the file's times.
 func hasWriter(path string) bool {

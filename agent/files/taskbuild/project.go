@@ -35,10 +35,14 @@ type Project struct {
 	// (see project.KeptChanges).
 	KeepsChanges bool
 
+	// AllowsLooseFiles says that the caller adds no inputs of its own (see project.LooseFiles). It
+	// may be changed until Upload.
+	AllowsLooseFiles bool
+
 	Warn func(string) // receives warnings that results may be wrong; defaults to Shared.Note
 }
 
-// readProject lists the project, and packs its parts.
+// readProject lists the project.
 func (b *Builder) readProject() (err error) {
 	if b.Project == nil {
 		return nil
@@ -68,8 +72,30 @@ func (b *Builder) readProject() (err error) {
 		outside.SetDependencies(&b.Task, dependencies.OfManifests(b.Listing))
 	}
 	b.Task.Project = b.Listing.Project
-	b.parts, err = b.packer.PackProject(b.Listing)
+	return nil
+}
+
+// packProject queues the parts of the project for their upload.
+func (b *Builder) packProject() (err error) {
+	if b.Project == nil {
+		return nil
+	}
+
+	var loose []projectdir.LooseFile
+	if b.sendsLooseFiles() {
+		loose = b.Listing.TakeOutResults()
+	}
+	b.parts, err = b.packer.PackProject(b.Listing, loose)
 	return err
+}
+
+// sendsLooseFiles reports whether earlier results are sent outside the parts. That doesn't suit
+// many tasks, which would each list them, or keepers, which would replicate them one by one. Nor
+// can other inputs override them.
+func (b *Builder) sendsLooseFiles() bool {
+	t := &b.Task
+	hasOtherFiles := len(b.Files) > 0 || b.Script != "" || t.Tree != nil || t.Setup != nil || t.Callee != nil
+	return b.Project.AllowsLooseFiles && !hasOtherFiles && !b.IsList && !b.HasKeys && !b.Detached
 }
 
 // noteStoredPath tells the scheduler and the workers where the project's path is in use.
@@ -112,7 +138,7 @@ func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 
 	present, others := project.Divide(&b.Task)
 	p := &transfer.Packer{Note: b.Note, Cache: b.packer.Cache, PresentParts: present}
-	parts, err := p.PackProject(listing)
+	parts, err := p.PackProject(listing, nil)
 	if err != nil {
 		return nil, err
 	}

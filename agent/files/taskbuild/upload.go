@@ -12,6 +12,9 @@ import (
 // then use the same store.
 func (b *Builder) Upload(ctx context.Context, store transfer.Store) error {
 	b.store = store
+	if err := b.packProject(); err != nil {
+		return err
+	}
 	if err := b.packer.SendUploads(ctx, store); err != nil {
 		return err
 	}

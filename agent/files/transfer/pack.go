@@ -74,6 +74,7 @@ type upload struct {
 	path string           // the local file, if the content is exactly that file
 	info fs.FileInfo      // the state of path when it was listed
 	part *projectdir.Part // set if the content is a part of a project
+	hash string           // the hash that the content is known to have, or ""
 	Open func() (io.ReadCloser, error)
 	To   *tasks.Content // gets the hash
 	sent func()         // called when the content is packed or uploaded
@@ -167,6 +168,8 @@ func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 		switch {
 		case p.Cache != nil && u.part != nil:
 			err = p.sendPart(ctx, u)
+		case p.Cache != nil && u.hash != "":
+			err = p.sendUnlessStored(ctx, u)
 		case p.Cache.takes(u.path):
 			err = p.sendCached(ctx, u)
 		default:

@@ -14,20 +14,31 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// PackProject packs the parts of a project. The returned inputs are complete after SendUploads.
-func (p *Packer) PackProject(l *projectdir.Listing) ([]tasks.Input, error) {
-	inputs := make([]tasks.Input, len(l.Parts))
+// PackProject packs the parts of a project, and the loose files that were taken out of them. The
+// returned inputs are complete after SendUploads.
+func (p *Packer) PackProject(l *projectdir.Listing, loose []projectdir.LooseFile) ([]tasks.Input, error) {
+	inputs := make([]tasks.Input, len(l.Parts)+len(loose))
 	mayBeInline := len(l.Parts) == 1 && l.Size.Bytes+l.RepositoryBytes <= tasks.MaxInlineBytes && p.InlineLeft > 0
 
 	for i, part := range l.Parts {
-		inputs[i].Name = project.PartName(i)
-		u := p.uploadOfPart(part, &inputs[i].Content)
+		in := &inputs[i]
+		if i > 0 { // the loose files follow the first part
+			in = &inputs[i+len(loose)]
+		}
+		in.Name = project.PartName(i)
+		u := p.uploadOfPart(part, &in.Content)
 
 		if !mayBeInline {
 			p.Uploads = append(p.Uploads, u)
 		} else if err := p.pack(u); err != nil {
 			return nil, err
 		}
+	}
+
+	for i, f := range loose {
+		in := &inputs[1+i]
+		*in = tasks.Input{Name: f.Name, Mode: uint32(f.Mode), ModTime: f.ModTime}
+		p.Uploads = append(p.Uploads, upload{what: f.Path, hash: f.Hash, Open: openFile(f.Path), To: &in.Content, sent: func() {}})
 	}
 	return inputs, nil
 }
@@ -57,26 +68,27 @@ func (p *Packer) uploadOfPart(part *projectdir.Part, to *tasks.Content) upload {
 
 // sendPart uploads a part of a project, unless it is unchanged and the agent still has it.
 func (p *Packer) sendPart(ctx context.Context, u upload) error {
-	hash := u.part.Hash()
-	present := slices.IndexFunc(p.PresentParts, func(c *tasks.Content) bool { return c.Blob == hash })
+	u.hash = u.part.Hash()
+	present := slices.IndexFunc(p.PresentParts, func(c *tasks.Content) bool { return c.Blob == u.hash })
 
-	switch {
-	case hash == "":
-	case present >= 0:
+	if u.hash != "" && present >= 0 {
 		*u.To = *p.PresentParts[present]
-	default:
-		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // after an error, fall back to uploading
-			*u.To = tasks.Content{Blob: hash, Size: size}
-		}
-	}
-
-	if u.To.Blob == "" {
-		if err := p.send(ctx, u, p.Cache.Agent.PutCachedBlob); err != nil {
-			return err
-		}
+	} else if err := p.sendUnlessStored(ctx, u); err != nil {
+		return err
 	}
 	u.part.SetHash(u.To.Blob)
 	return nil
+}
+
+// sendUnlessStored uploads a content, unless the agent has a blob with u.hash.
+func (p *Packer) sendUnlessStored(ctx context.Context, u upload) error {
+	if u.hash != "" {
+		if size, err := p.Cache.Agent.PutBlobAgain(ctx, u.hash); err == nil { // after an error, fall back to uploading
+			*u.To = tasks.Content{Blob: u.hash, Size: size}
+			return nil
+		}
+	}
+	return p.send(ctx, u, p.Cache.Agent.PutCachedBlob)
 }
 
 // Umask returns this process's umask in octal, for tasks.Project.Umask. It returns "" on Windows.

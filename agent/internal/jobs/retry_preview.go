@@ -153,8 +153,8 @@ func (s *sentFiles) addTask(t *tasks.Task) error {
 
 // addFiles adds the files of a task or a setup.
 func (s *sentFiles) addFiles(inputs []tasks.Input, packed *tasks.Content) error {
-	for i := range inputs {
-		if in := &inputs[i]; fs.FileMode(in.Mode).IsRegular() && !project.IsPart(*in) {
+	for _, in := range project.WithoutProject(inputs) {
+		if fs.FileMode(in.Mode).IsRegular() {
 			s.addContent(in.Name, &in.Content)
 		}
 	}

@@ -44,7 +44,7 @@ func (c *retryChanges) changeProject(t *tasks.Task) error {
 		inputs = &t.Setup.Inputs
 	}
 
-	*inputs = append(slices.DeleteFunc(slices.Clone(*inputs), project.IsPart), c.project.Inputs...)
+	*inputs = append(project.WithoutProject(*inputs), c.project.Inputs...)
 	t.Project = c.project.Project
 	project.SetFindings(t, project.FindingsOf(c.project))
 	return nil

@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,6 +38,7 @@ type projectPool struct {
 	top       string
 	meanwhile func() // the step "pause" calls it
 	success   tasks.Outcome
+	lastTask  atomic.Pointer[tasks.Task]
 }
 
 func inProjectPool(t *testing.T, test func(*testing.T, *projectPool)) {
@@ -68,6 +70,8 @@ type editingHost struct {
 }
 
 func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+	h.pool.lastTask.Store(a.Task)
+
 	var steps []string
 	success := h.pool.success
 	switch {
@@ -163,6 +167,8 @@ func applyStep(dir, step string) error {
 		return os.Rename(name, filepath.Join(dir, value))
 	case "link":
 		return os.Symlink(value, name)
+	case "hardlink":
+		return os.Link(filepath.Join(dir, value), name)
 	case "chmod":
 		mode, _ := strconv.ParseUint(value, 8, 32)
 		return os.Chmod(name, fs.FileMode(mode))

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Sender is what a command needs to submit a run and to print its events.
@@ -60,6 +61,9 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 				return 0, err
 			}
 			e.NoteJoinError(&info)
+			if b.Project != nil && info.Release < release.Current { // its retry would keep the old loose files
+				b.Project.AllowsLooseFiles = false
+			}
 		}
 
 		if err := o.ResolveHosts(ctx, e, c); err != nil {

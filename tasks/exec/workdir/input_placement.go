@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -15,13 +16,12 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/aspect/opaque"
-	"github.com/scagent/scagent/tasks/project"
-
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
@@ -83,6 +83,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	}
 
 	var links []*tasks.Input
+	loose := newLooseCopies(a.Task)
 	for i := range inputs {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -108,7 +109,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 			if !in.ModTime.IsZero() && d.layout.lacks(name) {
 				u.Later(filetree.Entry{Name: name, ModTime: in.ModTime})
 			}
-			err = d.putFile(ctx, a, root, name, in)
+			if isLoose := loose.take(in); !isLoose {
+				err = d.putFile(ctx, a, root, in)
+			}
 		case fs.ModeDir:
 			u.Later(filetree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), filetree.ParentMode), ModTime: in.ModTime})
 			err = putDir(root, name, in)
@@ -122,6 +125,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		}
 	}
 
+	if err := loose.put(ctx, d, a, root); err != nil {
+		return err
+	}
 	if err := putLinks(root, links); err != nil {
 		return err
 	}
@@ -269,7 +275,8 @@ func leadsInside(name, target string) bool {
 }
 
 // putFile makes a file. The name must be free.
-func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name string, in *tasks.Input) error {
+func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, in *tasks.Input) error {
+	name := path.Clean(in.Name)
 	what := fmt.Sprintf("input %q", name)
 	from, err := openContent(ctx, a, &in.Content, what)
 	if err != nil {
@@ -340,10 +347,10 @@ type mover interface {
 	Surrender(path string) (bool, error)
 }
 
-// arriving is the temporary name of a moved file, until it is hard-linked to its real name through
-// an os.Root. MoveTo takes a plain path, so with the real name it could follow a repository's
+// arrivingPrefix begins the temporary name of a moved file, until it is hard-linked to its real name
+// through an os.Root. MoveTo takes a plain path, so with the real name it could follow a repository's
 // symbolic link out of the directory.
-const arriving = ".scagent-arriving"
+const arrivingPrefix = ".scagent-arriving-"
 
 // write makes a file and returns its size.
 func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader) (int64, error) {
@@ -354,13 +361,14 @@ func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader
 		return copyInput(root, name, mode, from)
 	}
 
+	arriving := arrivingPrefix + rand.Text()
 	to := filepath.Join(d.path, arriving)
 	moved, err := m.MoveTo(to)
 	if err != nil {
 		return 0, err
 	}
 	if moved {
-		return settle(root, name, mode)
+		return settle(root, arriving, name, mode)
 	}
 
 	n, err := copyInput(root, name, mode, from)
@@ -372,7 +380,7 @@ func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader
 	if moved, _ := m.Surrender(to); !moved {
 		return 0, err
 	}
-	return settle(root, name, mode)
+	return settle(root, arriving, name, mode)
 }
 
 // copyInput makes a file with the data of from, and returns its size.
@@ -392,7 +400,7 @@ func copyInput(root *os.Root, name string, mode fs.FileMode, from io.Reader) (in
 }
 
 // settle gives the file at arriving its own name and mode, and returns its size.
-func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
+func settle(root *os.Root, arriving, name string, mode fs.FileMode) (int64, error) {
 	st, err := root.Lstat(arriving)
 	if err == nil {
 		err = root.Chmod(arriving, mode)
@@ -401,7 +409,7 @@ func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
 		err = root.Link(arriving, name)
 	}
 
-	removeErr := root.Remove(arriving) // also after an error, so that the name is free again
+	removeErr := root.Remove(arriving)
 	if err = cmp.Or(err, removeErr); err != nil {
 		return 0, err
 	}

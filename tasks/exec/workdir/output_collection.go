@@ -199,6 +199,7 @@ type collector struct {
 
 	// These are empty without a project.
 	formers      []*filetree.Former
+	changedLinks filetree.LinkCounts
 	times        ranking
 	repositories map[string]bool // used by addRepository
 	isTooLarge   map[string]bool // set by chooseLeftovers

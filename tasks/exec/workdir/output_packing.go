@@ -11,13 +11,14 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // apartBytes is the size from which a file is returned as a separate output instead of inside the
 // packed tree. It can then be moved instead of copied.
-const apartBytes = 1 << 20
+const apartBytes = project.MinLooseBytes
 
 // pack packs the files found into one tree, with notes on those that were left out. It is
 // for tasks with PackOutputs.
@@ -112,13 +113,13 @@ func (p *treePacker) add(it *item, i int) error {
 }
 
 // staysApart reports whether a file is returned as a separate output instead of inside the tree.
-// Large files are, unless they have holes, hard links or unusual names, which only a tree can
-// describe.
-func staysApart(name string, st fs.FileInfo) bool {
+// Large files are, unless they have holes or unusual names, which only a tree can describe. Nor can
+// a file be moved if it has a hard link that outlasts the task.
+func (c *collector) staysApart(name string, st fs.FileInfo) bool {
 	if st.Size() < apartBytes {
 		return false
 	}
-	return !filetree.HasHoles(st) && tasks.CheckName(name) == nil && !filetree.Linked(st)
+	return !filetree.HasHoles(st) && tasks.CheckName(name) == nil && (!filetree.Linked(st) || c.changedLinks.HasAll(st))
 }
 
 func (p *treePacker) addFile(e *filetree.Entry, i int) error {
@@ -156,7 +157,7 @@ func (p *treePacker) addFile(e *filetree.Entry, i int) error {
 		return p.w.Add(e)
 	}
 
-	if staysApart(e.Name, st) && p.dir.keeping == nil {
+	if p.staysApart(e.Name, st) && p.dir.keeping == nil {
 		out := tasks.OutputFile{Name: e.Name}
 		if err := p.keepFile(&out, i, p.a.Keep); err != nil {
 			return err

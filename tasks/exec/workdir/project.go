@@ -56,6 +56,7 @@ func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bo
 	run := func(view View) tasks.Outcome {
 		ctx, endTimes := cfg.beginTimes(ctx, a, caches)
 		defer endTimes()
+		a := withPlannedTimes(ctx, a)
 
 		if hasEnvironment(a.Task) {
 			ctx = context.WithValue(ctx, stablePathKey{}, view.Path)

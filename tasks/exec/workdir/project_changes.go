@@ -50,6 +50,7 @@ func (c *collector) findChanges() error {
 		return err
 	}
 
+	p.countLinks()
 	c.items = slices.DeleteFunc(c.items, p.isAsSent)
 	p.dropLinksIntoHome()
 	p.dropAnnexedFiles()
@@ -106,6 +107,16 @@ func (p *projectCollector) addTouchedParents() {
 	for _, it := range p.items {
 		if dir := path.Dir(it.name); p.kinds[dir] == changes.Touched && !p.found[dir] {
 			p.addPresent(dir) // if this fails, its time is when the files are downloaded
+		}
+	}
+}
+
+// countLinks counts the hard links among the items. None of them stays in a directory that is reused.
+func (p *projectCollector) countLinks() {
+	p.changedLinks = filetree.LinkCounts{}
+	for _, it := range p.items {
+		if st, err := p.stat(it.name); err == nil && p.kinds[it.name] != changes.Touched {
+			p.changedLinks.Add(st)
 		}
 	}
 }

@@ -27,8 +27,8 @@ const (
 	aheadDelay = 300 * time.Millisecond
 )
 
-// sentTrees tracks the download of an attempt's packed trees: first the parts of its project, and
-// then its other trees.
+// sentTrees tracks the download of an attempt's packed trees: first the parts of its project,
+// then its other trees, and last the project's loose files.
 type sentTrees struct {
 	contents   []*tasks.Content
 	held       []io.ReadCloser
@@ -49,6 +49,9 @@ func holdSentTrees(ctx context.Context, a *tasks.Attempt, openings int, useFirst
 		if layer.Tree != nil {
 			s.contents = append(s.contents, layer.Tree)
 		}
+	}
+	for _, in := range looseFilesOf(a.Task) {
+		s.contents = append(s.contents, &in.Content)
 	}
 	s.held = make([]io.ReadCloser, len(s.contents))
 	s.hasArrived = make([]atomic.Bool, len(s.contents))

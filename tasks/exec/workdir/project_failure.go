@@ -138,7 +138,7 @@ func (c *collector) omitsContent(i int, st fs.FileInfo) bool {
 	}
 
 	if slices.ContainsFunc(c.dir.keeping.always, func(pattern string) bool { return filetree.Selects(pattern, name) }) {
-		return staysApart(name, st) // otherwise it is returned inside another tree
+		return c.staysApart(name, st) // otherwise it is returned inside another tree
 	}
 	c.leftovers = append(c.leftovers, i)
 	return true

@@ -218,6 +218,9 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 		}
 		job.Parts = append(job.Parts, part)
 	}
+	if loose := looseFilesOf(t.a.Task); len(loose) > 0 {
+		job.Parts = append(job.Parts, describeLooseFiles(loose))
+	}
 
 	record.Plan(job)
 	if t.writesOutsideCaches() {

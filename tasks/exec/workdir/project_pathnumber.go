@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"io/fs"
 	"maps"
 	"strings"
 	"sync"
@@ -60,19 +61,26 @@ func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) 
 	var uses []pathUse
 	caches := pathuse.Caches{}
 
-	for _, part := range partsOf(a.Task) {
-		search := ps.searchOf(part, name)
+	include := func(content *tasks.Content, key string, read func(*partSearch, io.Reader)) {
+		search := ps.searchOf(content, key)
 		search.once.Do(func() {
-			// Ignore errors. The attempt holds the part, and will report them when it unpacks it.
-			if r, err := openContent(context.WithoutCancel(ctx), a, part, projectContents); err == nil {
+			// Ignore errors. The attempt holds the content, and will report them when it unpacks it.
+			if r, err := openContent(context.WithoutCancel(ctx), a, content, projectContents); err == nil {
 				defer r.Close()
-				search.read(r, part, name)
+				read(search, r)
 			}
 		})
 
 		uses = append(uses, search.uses...)
 		maps.Copy(caches, search.caches)
 		found.mentioned = lowerNumber(found.mentioned, search.mentioned)
+	}
+
+	for _, part := range partsOf(a.Task) {
+		include(part, name, func(s *partSearch, r io.Reader) { s.read(r, part, name) })
+	}
+	for _, in := range looseFilesOf(a.Task) {
+		include(&in.Content, name+"/"+in.Name, func(s *partSearch, r io.Reader) { s.readLoose(r, &in, name) })
 	}
 
 	for _, use := range uses {
@@ -117,23 +125,39 @@ func (s *partSearch) read(from io.Reader, part *tasks.Content, name string) {
 		}
 		s.caches.Note(e.Name)
 
-		anywhere := numbersIn(io.MultiReader(strings.NewReader(e.Target), r), name, buffer[:searchBytes])
-		s.mentioned = lowerNumber(s.mentioned, anywhere.usual)
-		if anywhere == (pathUse{}) || project.RepositoryOf(e.Name) != "" {
-			continue
-		}
-
-		use := anywhere
-		use.isFirm = true
+		var contents io.ReaderAt
 		if e.Mode.IsRegular() && r.DataRanges() == nil {
-			contents := io.NewSectionReader(whole, r.Extent().End-e.Size, e.Size)
-			use = useIn(pathuse.File{Name: e.Name, Mode: e.Mode, Size: e.Size}, contents, name, buffer)
+			contents = io.NewSectionReader(whole, r.Extent().End-e.Size, e.Size)
 		}
+		s.readEntry(&e, r, contents, name, buffer)
+	}
+}
 
-		use.name = e.Name
-		if use.usual+use.side > 0 {
-			s.uses = append(s.uses, use)
-		}
+// readLoose searches a loose file.
+func (s *partSearch) readLoose(from io.Reader, in *tasks.Input, name string) {
+	contents, _ := from.(io.ReaderAt)
+	e := &filetree.Entry{Name: in.Name, Mode: fs.FileMode(in.Mode), Size: in.Len()}
+	s.readEntry(e, from, contents, name, make([]byte, pathuse.MaxTextBytes))
+}
+
+// readEntry searches one file or link, whose data r supplies. contents has the same data, or is nil
+// if it can only be read in order.
+func (s *partSearch) readEntry(e *filetree.Entry, r io.Reader, contents io.ReaderAt, name string, buffer []byte) {
+	anywhere := numbersIn(io.MultiReader(strings.NewReader(e.Target), r), name, buffer[:searchBytes])
+	s.mentioned = lowerNumber(s.mentioned, anywhere.usual)
+	if anywhere == (pathUse{}) || project.RepositoryOf(e.Name) != "" {
+		return
+	}
+
+	use := anywhere
+	use.isFirm = true
+	if contents != nil {
+		use = useIn(pathuse.File{Name: e.Name, Mode: e.Mode, Size: e.Size}, contents, name, buffer)
+	}
+
+	use.name = e.Name
+	if use.usual+use.side > 0 {
+		s.uses = append(s.uses, use)
 	}
 }
 

@@ -66,12 +66,13 @@ func findSent(ctx context.Context, a *tasks.Attempt, l *layout, names []string) 
 	}
 
 	for _, layer := range sentLayers(a.Task) {
-		parts, inputs := project.Divide(layer)
-		s.searchInputs(inputs)
+		parts, _ := project.Divide(layer)
+		s.searchInputs(project.WithoutProject(layer.Inputs), true)
 
 		if err := s.searchTree(layer.Tree); err != nil {
 			return nil, err
 		}
+		s.searchInputs(project.LooseFiles(layer.Inputs), false)
 
 		search := s.searchParts
 		if layer == a.Task && l.isKept() && len(l.parts) == len(parts) {
@@ -96,9 +97,9 @@ func (s *sentSearch) add(e *sentEntry) {
 	}
 }
 
-func (s *sentSearch) searchInputs(inputs []tasks.Input) {
+func (s *sentSearch) searchInputs(inputs []tasks.Input, areAdded bool) {
 	for _, in := range inputs {
-		f := filetree.Former{Name: path.Clean(in.Name), Mode: cmp.Or(fs.FileMode(in.Mode), defaultMode), Size: in.Len(), Added: true}
+		f := filetree.Former{Name: path.Clean(in.Name), Mode: cmp.Or(fs.FileMode(in.Mode), defaultMode), Size: in.Len(), Added: areAdded}
 		if !s.wanted[f.Name] {
 			continue
 		}

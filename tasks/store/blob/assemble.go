@@ -28,8 +28,9 @@ type assembly struct {
 	close func() // closes the bases
 
 	// These fields are set only if the plan was made from a listing.
-	hash string // the blob's hash, as computed by the sender
-	done func() // called if the assembled blob matches its hash; may be nil
+	hash     string // the blob's hash, as computed by the sender
+	isStored bool   // one of the bases has that hash
+	done     func() // called if the assembled blob matches its hash; may be nil
 }
 
 // planFetch plans how Fetch can build the blob from stored blobs, so that only the differences are

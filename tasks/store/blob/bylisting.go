@@ -49,7 +49,9 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 	matching := listing.Match(ctx, l, k.Name, relatives.bases)
 	matching.GuessEarlier(relatives.bases, d.guessedBytes())
 
-	a := &assembly{plan: matching.Plan(d.askChunksOfChanged(ctx, matching)), hash: hex.EncodeToString(l.Sum[:]), close: relatives.close}
+	chunks := d.askChunksOfChanged(ctx, matching)
+	a := &assembly{plan: matching.Plan(chunks), hash: hex.EncodeToString(l.Sum[:]), close: relatives.close}
+	a.isStored = slices.ContainsFunc(relatives.members, func(m Member) bool { return m.Hash == a.hash })
 	if _, missing := a.plan.Missing(); !isWorthAssembling(l, missing) {
 		d.decline(fallback.BlobLittleInCommon, nil)
 		relatives.close()
@@ -59,7 +61,7 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 	// Cache this blob's index and forget the blobs that it supersedes, so that the next version has
 	// to read neither.
 	a.done = func() {
-		d.s.indexes.of(Member{a.hash, k.Name}, func() *listing.Index { return l.Index(k.Name) })
+		d.s.indexes.of(Member{a.hash, k.Name}, func() *listing.Index { return matching.Index(k.Name, chunks) })
 
 		for i, base := range relatives.bases {
 			if m := relatives.members[i]; k.Bases == nil && m.Hash != a.hash && matching.Supersedes(base) {

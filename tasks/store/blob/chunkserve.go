@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
-	"github.com/scagent/scagent/tasks/store/listing"
 )
 
 // Suffixes of a blob's URL path for the requests of a chunked transfer. Packages chunk and listing
@@ -122,7 +121,7 @@ func serveChunksOfFiles(w http.ResponseWriter, r *http.Request, data *io.Section
 	go func() {
 		defer close(lists.done)
 		for _, f := range files {
-			list := listChunks(r.Context(), io.NewSectionReader(data, f.At, f.Size), listing.Sum{})
+			list := listChunks(r.Context(), io.NewSectionReader(data, f.At, f.Size), nil)
 			if list == nil {
 				return
 			}

@@ -3,8 +3,10 @@ package blob
 import (
 	"context"
 	"io"
+	"os"
 	"time"
 
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
@@ -20,9 +22,9 @@ type description struct {
 
 type descriptionKey struct{ hash, ending string }
 
-// describeFunc computes a description of a blob, and returns it in encoded form. sum is the blob's
-// hash, or zero for a staged blob.
-type describeFunc func(ctx context.Context, data *io.SectionReader, sum listing.Sum) []byte
+// describeFunc computes a description of a blob, and returns it in encoded form. sum returns the
+// blob's hash, which may take a pass over it.
+type describeFunc func(ctx context.Context, data *io.SectionReader, sum func() listing.Sum) []byte
 
 // describe returns a description of a blob, and starts to compute it if needed.
 func (s *Store) describe(hash, ending string, compute describeFunc) *description {
@@ -54,14 +56,38 @@ func (s *Store) computeDescription(hash string, compute describeFunc) []byte {
 	}
 	defer f.Close()
 
-	var sum listing.Sum
-	if !e.staged {
-		sum = sumOfHash(hash)
+	sum := func() listing.Sum { return sumOfHash(hash) }
+	if e.staged {
+		sum = func() listing.Sum { return s.hashStaged(e, f) }
 	}
 	return compute(s.ctx, io.NewSectionReader(f, 0, e.size), sum)
 }
 
-func listChunks(ctx context.Context, data *io.SectionReader, _ listing.Sum) []byte {
+// stagedDigest describes the contents that a staged blob had when it was hashed.
+type stagedDigest struct {
+	hash  string
+	marks func() ([]byte, error)
+}
+
+// hashStaged returns the hash of a staged blob, or zero after an error. It records the hash for
+// CacheResult, unless a process that outlived its task could still write to the file.
+func (s *Store) hashStaged(e *entry, f *os.File) listing.Sum {
+	hasWriter := fsutil.HasWriter(f)
+
+	sums := newSums(true)
+	if err := sums.read(s.ctx, io.NewSectionReader(f, 0, e.size)); err != nil {
+		return listing.Sum{}
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !hasWriter {
+		e.digest = &stagedDigest{sums.hash(), sums.known()}
+	}
+	return sumOfHash(sums.hash())
+}
+
+func listChunks(ctx context.Context, data *io.SectionReader, _ func() listing.Sum) []byte {
 	chunks, err := chunk.Cut(ctx, data, chunk.GrainFor(data.Size()))
 	if err != nil {
 		return nil
@@ -69,8 +95,8 @@ func listChunks(ctx context.Context, data *io.SectionReader, _ listing.Sum) []by
 	return chunk.EncodeList(chunks)
 }
 
-func listFiles(ctx context.Context, data *io.SectionReader, sum listing.Sum) []byte {
-	l, err := listing.Of(ctx, data, sum)
+func listFiles(ctx context.Context, data *io.SectionReader, sum func() listing.Sum) []byte {
+	l, err := listing.Of(ctx, data, sum())
 	if err != nil || l.Size == 0 {
 		return nil
 	}

@@ -259,7 +259,17 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 		}
 	}
 
-	complete, err := d.receiveByListing(ctx)
+	a := d.planReceive(ctx)
+	if a != nil && a.isStored && s.holdIntact(a.hash) {
+		a.close()
+		s.noteKin(kinOf(ctx), a.hash)
+		return a.hash, nil
+	}
+
+	complete := false
+	if a != nil {
+		complete, err = d.assemble(ctx, a, a.hash, nil)
+	}
 	if err == nil && !complete {
 		err = d.receiveStaged(ctx)
 	}
@@ -275,23 +285,20 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	return hash, nil
 }
 
-// receiveByListing tries to build a staged blob from the files of related stored blobs. If it
-// returns false without an error, the caller must download the whole blob.
-func (d *download) receiveByListing(ctx context.Context) (complete bool, err error) {
+// planReceive plans how to build a staged blob from the files of related stored blobs. It returns
+// nil if the whole blob must be downloaded.
+func (d *download) planReceive(ctx context.Context) *assembly {
 	k := kinOf(ctx)
 	if k == nil || d.total == 0 {
-		return false, nil
+		return nil
 	}
 	if k.OnlyOnSlowLink && !d.s.senders.chunksPay(d.host(), d.total-d.size) {
 		d.decline(fallback.BlobFastLink, nil)
-		return false, nil
+		return nil
 	}
 
 	a, _ := d.planByListing(ctx, k)
-	if a == nil {
-		return false, nil
-	}
-	return d.assemble(ctx, a, a.hash, nil)
+	return a
 }
 
 // receiveStaged downloads the rest of a staged blob, and verifies its checksum. If ctx has a Kin,

@@ -34,8 +34,9 @@ func (s *Store) Inventory(most int) (keys []holdings.Key) {
 	return keys
 }
 
-// CacheResult adds a staged blob to the cache, under the hash that its receiver has computed. The blob is compared with
-// that hash before its first use. So the receiver need not be trusted, and a result that nobody uses is never read.
+// CacheResult adds a staged blob to the cache, under the hash that its receiver has computed. Unless this store has
+// computed the same hash, the blob is compared with it before its first use. So the receiver need not be trusted, and a
+// result that nobody uses is never read.
 // A file system without hard links caches nothing.
 func (s *Store) CacheResult(name, hash string) {
 	s.mu.Lock()
@@ -64,7 +65,12 @@ func (s *Store) CacheResult(name, hash string) {
 	s.mu.Lock()
 	isWanted = s.lacksLocked(hash)
 	if isWanted {
-		s.addLocked(hash, &entry{path: path, size: result.size, cached: true, kind: budget.Result, label: result.label})
+		e := &entry{path: path, size: result.size, cached: true, kind: budget.Result, label: result.label}
+		if d := result.digest; d != nil && d.hash == hash {
+			e.verified = true
+			e.marks = d.marks
+		}
+		s.addLocked(hash, e)
 	}
 	s.mu.Unlock()
 

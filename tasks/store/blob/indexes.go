@@ -15,7 +15,7 @@ const (
 	// indexTime is how long the index of a blob stays in memory after its last use.
 	indexTime = 15 * time.Minute
 	// maxIndexedFiles limits how many files of stored blobs one download searches for matches. Each
-	// takes 64 bytes of memory.
+	// takes 88 bytes of memory.
 	maxIndexedFiles = 500_000
 )
 

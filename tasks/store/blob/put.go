@@ -147,11 +147,11 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 	})
 
 	disk := in.newWriteback()
-	defer disk.stop()
+	defer disk.Stop()
 	punchHoles := in.holePuncher(ctx)
 
 	for ctx.Err() == nil && !in.sums.bad.Load() {
-		disk.grow(in.size)
+		disk.Grow(in.size)
 		if in.size > 0 && in.size%reserveBytes == 0 {
 			reserve(in.f, in.size, min(reserveBytes, limit-in.size))
 		}

@@ -81,7 +81,7 @@ type Store struct {
 	lists    sync.Map // *description by descriptionKey, while being computed and for listTime afterwards
 
 	expectsSync  atomic.Bool                   // set by ExpectSync
-	startWriting func(f *os.File, at, n int64) // tests replace it
+	startWriting func(f *os.File, at, n int64) // nil except in tests; see fsutil.Writeback
 
 	// mu guards the fields below. Except in Open, lend and breakSnapshotsLocked, it is not held over I/O.
 	mu        sync.Mutex
@@ -130,6 +130,8 @@ type entry struct {
 	kin     *Kin        // set by Relate for a staged blob; may be nil
 	lastUse time.Time   // when its hold count last changed
 
+	digest *stagedDigest // set once a staged blob has been hashed for its listing
+
 	leftovers *leftoverSet // constant; nil unless it came from Leave
 
 	isRetained bool // it came from PutRetained, and enters the cache when it expires
@@ -174,7 +176,6 @@ func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 		damaged:   make(map[string]bool),
 		leftovers: make(map[leftover.Set]*leftoverSet),
 	}
-	s.startWriting = startWriting
 	s.freeBytes = freeBytes
 	s.syncFile = syncPath
 	s.syncDir = fsutil.SyncDir

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 func TestDiskWritesABlobWhileItArrives(t *testing.T) {
@@ -14,7 +16,7 @@ func TestDiskWritesABlobWhileItArrives(t *testing.T) {
 		expectsSync bool
 		want        []int64
 	}{
-		"a sync is expected":  {true, []int64{0, writebackBytes}},
+		"a sync is expected":  {true, []int64{0, fsutil.WritebackBytes}},
 		"no sync is expected": {false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -39,7 +41,7 @@ func TestDiskWritesABlobWhileItArrives(t *testing.T) {
 				}()
 
 				// The data is accepted although the disk is busy.
-				w.Write(bytes.Repeat([]byte{1}, 2*writebackBytes+1))
+				w.Write(bytes.Repeat([]byte{1}, 2*fsutil.WritebackBytes+1))
 				synctest.Wait()
 				close(diskIsFree)
 				synctest.Wait()

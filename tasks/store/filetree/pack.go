@@ -31,6 +31,15 @@ func (l Links) First(st fs.FileInfo, name string) string {
 	return first
 }
 
+// LinkCounts counts the names under which files with several hard links were seen.
+type LinkCounts map[inode]uint64
+
+// Add counts one name of a file.
+func (c LinkCounts) Add(st fs.FileInfo) { c[linked(st)]++ }
+
+// HasAll reports whether every name of a file with several hard links was counted.
+func (c LinkCounts) HasAll(st fs.FileInfo) bool { return Linked(st) && c[linked(st)] == linkCount(st) }
+
 // Linked reports whether a file has more than one hard link.
 func Linked(st fs.FileInfo) bool { return linked(st) != inode{} }
 

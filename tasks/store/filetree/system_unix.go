@@ -32,3 +32,5 @@ func linked(st fs.FileInfo) inode {
 	}
 	return inode{uint64(sys.Dev), uint64(sys.Ino)}
 }
+
+func linkCount(st fs.FileInfo) uint64 { return uint64(st.Sys().(*syscall.Stat_t).Nlink) }

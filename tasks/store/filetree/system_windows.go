@@ -17,3 +17,5 @@ func (d *directory) setTime(name string, t time.Time) error {
 type inode struct{ dev, ino uint64 }
 
 func linked(fs.FileInfo) inode { return inode{} }
+
+func linkCount(fs.FileInfo) uint64 { return 1 }

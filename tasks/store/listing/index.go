@@ -21,6 +21,8 @@ type indexedFile struct {
 	chunk.Range
 	names
 	sum Sum // zero until the file is hashed
+
+	chunks []chunk.Chunk // cut with the grain for its own size; nil if they aren't known
 }
 
 // names contains hashes of a file's path and of its base name. They only guide the search.

@@ -195,8 +195,24 @@ func (m *Matching) Changed() (ranges []chunk.Range) {
 // can split its own files meanwhile.
 func (m *Matching) CutEarlier(ctx context.Context) {
 	for _, w := range m.changedFiles() {
-		w.earlierChunks, _ = chunk.Cut(ctx, w.earlier.data(), chunk.GrainFor(w.Size)) // an unreadable file has no chunks
+		grain := chunk.GrainFor(w.Size)
+		if w.earlierChunks = w.earlier.chunks; w.earlierChunks == nil || grain != chunk.GrainFor(w.earlier.Size) {
+			w.earlierChunks, _ = chunk.Cut(ctx, w.earlier.data(), grain) // an unreadable file has no chunks
+		}
 	}
+}
+
+// Index returns the index of the new blob, as Listing.Index does. It includes the chunk lists that
+// were passed to Plan, so that the next version of a file finds this one already cut.
+func (m *Matching) Index(name string, chunks map[int64][]chunk.Chunk) *Index {
+	x := m.listing.Index(name)
+	for i, w := range m.files {
+		x.files[i].chunks = chunks[w.At]
+		if w.equal.exists() {
+			x.files[i].chunks = w.equal.chunks
+		}
+	}
+	return x
 }
 
 func (f found) data() *io.SectionReader { return io.NewSectionReader(f.base.Data, f.At, f.Size) }

@@ -84,6 +84,9 @@ func (f *File) Sum() string {
 	return f.sum
 }
 
+// SetSum supplies the result of Sum, so that the file needn't be read. "" means that it is unknown.
+func (f *File) SetSum(sum string) { f.sum = sum }
+
 func (f *File) sumOfFirst(bytes int64) string {
 	content, err := f.open(os.O_RDONLY)
 	if err != nil {
@@ -113,6 +116,8 @@ func (f *File) Equals(other *File) bool {
 		return false
 	case f.IsLink():
 		return f.Sum() != "" && f.Sum() == other.Sum()
+	case f.sum != "" && other.sum != "":
+		return f.sum == other.sum
 	}
 	return f.Mode().IsRegular() && f.Size() == other.Size() && f.matches(other, bytes.Equal)
 }

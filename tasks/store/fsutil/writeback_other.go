@@ -1,6 +1,6 @@
 //go:build !linux
 
-package blob
+package fsutil
 
 import "os"
 

@@ -1,0 +1,78 @@
+package blob
+
+import (
+	"bytes"
+	"net/http"
+	"os"
+	"testing"
+
+	"github.com/scagent/scagent/tasks/store/filetree"
+)
+
+// receiveWith stages b on the link's sender, and receives it in to with the base earlier. It returns
+// the blob's name on the sender and its hash.
+func (l *meteredLink) receiveWith(t *testing.T, to *Store, earlier, b []byte) (name, hash string) {
+	t.Helper()
+	name, size, err := l.from.StageBytes(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	k := Kin{Bases: []Member{{Hash: mustPut(t, to, earlier), Name: "old"}}, Name: "new"}
+	hash, err = to.Receive(WithKin(t.Context(), k), &http.Client{Transport: l}, "http://host"+Path+name, size)
+	if err != nil {
+		t.Fatalf("Receive = %v", err)
+	}
+	return name, hash
+}
+
+func TestResultThatEqualsAnInputIsNotWrittenAgain(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *meteredLink) {
+		s := openWithChunks(t, t.TempDir()+"/blobs")
+		data := bytes.Repeat([]byte("result"), 100_000)
+		want := mustPut(t, s, data)
+		commits := s.lastN
+
+		if _, hash := l.receiveWith(t, s, data, data); hash != want {
+			t.Errorf("Receive = %s, want %s", hash, want)
+		}
+		if holds := s.lookup(want).holds; holds != 1 || s.lastN != commits+1 { // receiveWith has put the input again
+			t.Errorf("the blob has %d holds after %d writes, want 1 and 1", holds, s.lastN-commits)
+		}
+	})
+}
+
+func TestCachedResultIsHashedOnce(t *testing.T) {
+	for name, isHonest := range map[string]bool{"the receiver has the same hash": true, "it claims another": false} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, l *meteredLink) {
+				data := bytes.Repeat([]byte("result"), 100_000)
+				staged, hash := l.receiveWith(t, openWithChunks(t, t.TempDir()+"/blobs"), data[1:], data)
+				if !isHonest {
+					hash, _ = filetree.SumOf(bytes.NewReader(data[1:]))
+				}
+
+				l.from.CacheResult(staged, hash)
+				if e := l.from.lookup(hash); e.verified != isHonest {
+					t.Errorf("verified = %t, want %t", e.verified, isHonest)
+				}
+			})
+		})
+	}
+}
+
+func TestCachedResultThatChangedAfterItsHashIsNotUsed(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *meteredLink) {
+		data := bytes.Repeat([]byte("result"), 100_000)
+		staged, hash := l.receiveWith(t, openWithChunks(t, t.TempDir()+"/blobs"), data[1:], data)
+		if err := os.WriteFile(l.from.lookup(staged).path, bytes.ToUpper(data), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		l.from.CacheResult(staged, hash)
+		if h, err := l.from.Fetch(t.Context(), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(data)), nil); err == nil {
+			h.Close()
+			t.Error("Fetch has returned the changed file")
+		}
+	})
+}
