@@ -148,3 +148,17 @@ func TestChangedInputReturnsAsADifferenceOnASlowLink(t *testing.T) {
 		}
 	})
 }
+
+func TestProgramFromCacheDirReturnsAsADifference(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		const build = "submit -project -on n2 -cache-dir target -out target/app edit "
+		p.run(0, build+"noise,target/app,4000000")
+
+		if _, received := p.costOf(build + "append,target/app,more"); received > smallChange {
+			t.Errorf("the second build has received %d bytes; want at most %d", received, smallChange)
+		}
+		if size := p.stat("target/app").Size(); size != 4000004 {
+			t.Errorf("the program has %d bytes", size)
+		}
+	})
+}

@@ -247,7 +247,12 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	if err != nil {
 		return "", err
 	}
-	defer func() { d.end(err) }()
+	defer func() {
+		if d.end(err); err == nil {
+			s.noteKin(kinOf(ctx), hash)
+			s.lastResults.note(d.host(), kinOf(ctx), hash)
+		}
+	}()
 	d.original = !isValue(ctx)
 	if !needsHash(ctx) {
 		d.sums.sha = nil
@@ -262,7 +267,6 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	a := d.planReceive(ctx)
 	if a != nil && a.isStored && s.holdIntact(a.hash) {
 		a.close()
-		s.noteKin(kinOf(ctx), a.hash)
 		return a.hash, nil
 	}
 
@@ -278,11 +282,8 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	}
 
 	hash = d.sums.nameForStore()
-	if _, err := d.commit(hash, &entry{holds: 1, verified: true}); err != nil {
-		return hash, err
-	}
-	s.noteKin(kinOf(ctx), hash)
-	return hash, nil
+	_, err = d.commit(hash, &entry{holds: 1, verified: true})
+	return hash, err
 }
 
 // planReceive plans how to build a staged blob from the files of related stored blobs. It returns
@@ -297,7 +298,7 @@ func (d *download) planReceive(ctx context.Context) *assembly {
 		return nil
 	}
 
-	a, _ := d.planByListing(ctx, k)
+	a, _ := d.planByListing(ctx, d.s.lastResults.addTo(d.host(), k))
 	return a
 }
 

@@ -80,6 +80,8 @@ type Store struct {
 	indexes  indexes
 	lists    sync.Map // *description by descriptionKey, while being computed and for listTime afterwards
 
+	lastResults lastResults
+
 	expectsSync  atomic.Bool                   // set by ExpectSync
 	startWriting func(f *os.File, at, n int64) // nil except in tests; see fsutil.Writeback
 
