@@ -12,7 +12,7 @@ import (
 // at once.
 func copyToDisk(to *os.File, from io.Reader, size int64) error {
 	r := &growthReporter{from: from, disk: fsutil.Writeback{File: to}}
-	defer r.disk.Stop()
+	defer r.disk.Finish(size)
 	return filetree.CopyExactly(to, r, size)
 }
 

@@ -165,6 +165,7 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 		}
 
 		if err == io.EOF {
+			disk.Finish(in.size)
 			return nil
 		}
 		if err != nil {

@@ -17,13 +17,17 @@ const (
 
 	// bytesPerSync is what a disk writes in the time of one sync, roughly.
 	bytesPerSync = 4 << 20
+
+	// Beyond soleSyncs, the disk combines concurrent syncs, and each costs only bytesPerFurtherSync.
+	soleSyncs           = 16
+	bytesPerFurtherSync = 128 << 10
 )
 
 // syncFileSystem syncs dir's whole file system, if that is likely to be cheaper than syncing the
 // given number of files one by one. It reports whether it did. Such a sync also writes the data of
 // all other programs.
 func syncFileSystem(dir string, files int) (isSynced bool) {
-	if files < minFilesForSyncfs || !syncfsReportsErrors() || unwrittenBytes() > int64(files)*bytesPerSync {
+	if files < minFilesForSyncfs || !syncfsReportsErrors() || unwrittenBytes() > costOfSyncs(files) {
 		return false
 	}
 
@@ -37,6 +41,11 @@ func syncFileSystem(dir string, files int) (isSynced bool) {
 	known := []uint32{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
 	var st unix.Statfs_t
 	return unix.Fstatfs(fd, &st) == nil && slices.Contains(known, uint32(st.Type)) && unix.Syncfs(fd) == nil
+}
+
+// costOfSyncs returns how many bytes the disk writes in the time that it needs to sync files singly.
+func costOfSyncs(files int) int64 {
+	return int64(min(files, soleSyncs))*bytesPerSync + int64(max(files-soleSyncs, 0))*bytesPerFurtherSync
 }
 
 // syncfsReportsErrors reports whether the kernel is 5.17 or later. Earlier ones hide the errors of the file system's log.

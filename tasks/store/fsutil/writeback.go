@@ -40,14 +40,28 @@ func (w *Writeback) Grow(size int64) {
 // to the next run, or to the sync.
 func (w *Writeback) run() {
 	defer w.running.Store(false)
+	for w.handed+WritebackBytes <= w.size.Load() && !w.stopped.Load() {
+		w.hand(WritebackBytes)
+	}
+}
 
+func (w *Writeback) hand(n int64) {
 	start := w.Start
 	if start == nil {
 		start = startWriting
 	}
-	for w.handed+WritebackBytes <= w.size.Load() && !w.stopped.Load() {
-		start(w.File, w.handed, WritebackBytes)
-		w.handed += WritebackBytes
+
+	start(w.File, w.handed, n)
+	w.handed += n
+}
+
+// Finish stops the writeback, and hands over the rest of a complete file of the given size. The disk
+// then works while the caller writes its next file.
+func (w *Writeback) Finish(size int64) {
+	const minBytes = 1 << 20 // smaller files are better written together
+
+	if w.Stop(); w != nil && size >= minBytes && size > w.handed {
+		w.hand(size - w.handed)
 	}
 }
 
