@@ -46,6 +46,7 @@ type delivery struct {
 	arriving   map[string]bool
 	unstorable map[string]bool  // names that this disk rejects
 	conflicts  string           // cached by conflictDir
+	caches     map[string]bool  // cached by isInCache, for directories
 	keptDirs   map[string]bool  // directories that the task removed, but that must stay
 	ownWork    map[string]error // cached results of ownWorkIn
 
@@ -79,6 +80,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	v.formers = map[string]*filetree.Former{}
 	v.covered = map[string]*filetree.Former{}
 	v.arriving = map[string]bool{}
+	v.caches = map[string]bool{}
 	v.keptDirs = map[string]bool{}
 	v.ownWork = map[string]error{}
 	v.unstorable = map[string]bool{}

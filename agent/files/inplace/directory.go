@@ -25,6 +25,7 @@ type Directory struct {
 	isAside bool // it isn't the project's own directory (see OpenAside)
 
 	written     map[string]bool // files that earlier deliveries through this Directory wrote
+	dated       filetree.Links  // local files with several names whose times a delivery has set
 	lastArrival time.Time       // when the last result was written, by the file system's clock
 
 	ownStates map[int64]bool // the times at which this job uploaded the project (see OpenLater)
@@ -46,6 +47,7 @@ func Open(p *tasks.Project, l *ledger.Ledger) *Directory {
 		top:       top,
 		project:   p,
 		written:   map[string]bool{},
+		dated:     filetree.Links{},
 		ownStates: map[int64]bool{p.SentAt.UnixNano(): true},
 		ledger:    l,
 		bin:       &bin{Bin: saved.NewBin(top, p.SentAt)},
@@ -70,6 +72,7 @@ func OpenAside(top string, sentAt time.Time, l *ledger.Ledger) *Directory {
 		top:     top,
 		project: &tasks.Project{SentAt: sentAt},
 		isAside: true,
+		dated:   filetree.Links{},
 		written: map[string]bool{},
 		ledger:  l,
 		bin:     &bin{Bin: saved.NewBin(top, sentAt)},

@@ -101,13 +101,18 @@ func (v *delivery) failedFile(name string, f *local.File) ledger.FailedFile {
 }
 
 func (v *delivery) isInCache(name string) bool {
-	for name != "." {
-		name = path.Dir(name)
-		if tag := path.Join(name, local.CacheTag); v.arriving[tag] || v.disk.has(tag) {
-			return true
-		}
+	if name == "." {
+		return false
 	}
-	return false
+
+	dir := path.Dir(name)
+	isCache, isKnown := v.caches[dir]
+	if !isKnown {
+		tag := path.Join(dir, local.CacheTag)
+		isCache = v.arriving[tag] || v.disk.has(tag) || v.isInCache(dir)
+		v.caches[dir] = isCache
+	}
+	return isCache
 }
 
 // lockFilePatterns match the names of package managers' lock files, such as Cargo.lock and

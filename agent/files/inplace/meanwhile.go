@@ -106,6 +106,10 @@ func (d *Directory) wasWrittenMeanwhile(name string, info fs.FileInfo) bool {
 		return !d.ownStates[maker.SentAt.UnixNano()] && !f.LastChange().After(d.lastArrival)
 	}
 
+	if d.dated.Has(info) { // another name of a result
+		return false
+	}
+
 	isInTime := info.ModTime().After(d.project.SentAt) && !info.ModTime().After(d.lastArrival)
 	return isInTime && !f.HasWriter() // a file that is open for writing is a log
 }

@@ -126,7 +126,7 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 	v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name)) // a killed command may have written it
 
 	if !isNew {
-		v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // fails if another user owns the file
+		v.setTime(e, s)
 		v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
 	}
 	if v.setsMode(e) && s.Present.Mode().Perm() != e.Mode {
@@ -157,13 +157,19 @@ func (v *delivery) touch(e *Entry) error {
 			return err
 		}
 	}
-	v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // fails if another user owns the file
+	v.setTime(e, s)
 
 	v.placed.Add(e.Name, local.At(v.disk.root, e.Name), isEdit)
 	v.noteHashed(e)
 	v.unsynced = append(v.unsynced, s.Path)
 	v.report.Written = append(v.report.Written, s.Path)
 	return nil
+}
+
+// setTime gives the local file the time of e.
+func (v *delivery) setTime(e *Entry, s *subject) {
+	v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // fails if another user owns the file
+	v.dated.First(s.Present.FileInfo, e.Name)
 }
 
 func (v *delivery) append(e *Entry, s *subject) error {

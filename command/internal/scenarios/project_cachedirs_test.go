@@ -293,3 +293,14 @@ func TestCacheListsCacheDir(t *testing.T) {
 		}
 	})
 }
+
+func TestLocalHardLinkToAnUnchangedResultIsNoEdit(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,app,1 hardlink,twin,app")
+		p.edit("")
+
+		if said := p.run(0, "submit -on n2 -project edit write,app,1 write,other,x"); strings.Contains(said, "twin") {
+			t.Errorf("the job has said: %s", said)
+		}
+	})
+}

@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
@@ -51,7 +55,7 @@ func (c *collector) findChanges() error {
 	}
 
 	p.countLinks()
-	c.items = slices.DeleteFunc(c.items, p.isAsSent)
+	p.dropItemsAsSent()
 	p.dropLinksIntoHome()
 	p.dropAnnexedFiles()
 	p.checkSize()
@@ -151,6 +155,29 @@ func (p *projectCollector) checkSize() {
 		p.items = nil
 		p.removed = nil
 	}
+}
+
+// dropItemsAsSent drops the items for which isAsSent holds. A build may have linked to hundreds of
+// large files, so it hashes several at once.
+func (p *projectCollector) dropItemsAsSent() {
+	var comparisons errgroup.Group
+	comparisons.SetLimit(runtime.GOMAXPROCS(0))
+
+	var asSent sync.Map
+	for _, it := range p.items {
+		if p.sent[it.name] != nil {
+			comparisons.Go(func() error {
+				asSent.Store(it.name, p.isAsSent(it))
+				return nil
+			})
+		}
+	}
+	comparisons.Wait()
+
+	p.items = slices.DeleteFunc(p.items, func(it item) bool {
+		isAsSent, _ := asSent.Load(it.name)
+		return isAsSent == true
+	})
 }
 
 // isAsSent reports whether an item still has the mode, time and contents with which it was

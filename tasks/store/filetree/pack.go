@@ -31,6 +31,9 @@ func (l Links) First(st fs.FileInfo, name string) string {
 	return first
 }
 
+// Has reports whether a file with several hard links was passed to First.
+func (l Links) Has(st fs.FileInfo) bool { return l[linked(st)] != "" }
+
 // LinkCounts counts the names under which files with several hard links were seen.
 type LinkCounts map[inode]uint64
 
