@@ -40,4 +40,6 @@
 //     they are missing.
 //   - CACHE/HASH/parts holds the hashes of the parts of the project that were last uploaded.
 //     Without it, all files are read again.
+//   - CACHE/HASH/results holds the hashes of large results (hashes.go). Without it, they are
+//     uploaded like other files.
 package inplace
