@@ -2,7 +2,16 @@
 
 package crossing
 
-import "maps"
+import (
+	"crypto/sha256"
+	"maps"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/tasks/store/filetree"
+)
 
 // token is the variable TOKEN of the user.
 const token = "a-secret-token"
@@ -27,6 +36,35 @@ func setsVariableInFile(j *job) {
 func runsInProject(j *job) {
 	j.inProject = true
 	j.inputName = inputPath
+}
+
+func runsWithCacheDir(j *job) {
+	runsInProject(j)
+	j.cacheDir = "scratch"
+}
+
+// earlierResult is a large file that an earlier job has delivered. submit sends it as a loose file.
+const earlierResult = "target/app"
+
+func runsInBuiltProject(j *job) {
+	runsInProject(j)
+	j.home[earlierResult] = entry{executable, content("app", mib, j.Binary)}
+}
+
+// rememberEarlierResult records earlierResult as a delivery does, if the user has that file.
+func (w *world) rememberEarlierResult() {
+	result, exists := w.home[earlierResult]
+	if !exists {
+		return
+	}
+
+	top := value(filetree.RealPath(w.dir))
+	path, built := filepath.Join(top, earlierResult), time.Unix(1e9, 0)
+	must(os.Chtimes(path, built, built))
+
+	results := projectdir.OpenResults(top)
+	results.Remember(path, int64(len(result.content)), built, sha256.Sum256([]byte(result.content)))
+	results.Save()
 }
 
 func setsUp(j *job) { j.hasSetup = true }

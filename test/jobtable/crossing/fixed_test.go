@@ -115,6 +115,22 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: followed, DetachesLater: true, Course: once, Options: []string{"-k"}, StdoutBytes: mib, ResultBytes: mib,
 		Disturbance: killedCommand, Moment: midway,
 	},
+	"a rebuild outlasts a killed agent": {
+		Verb: submit, Watcher: followed, Course: once, Options: []string{"-project -project-max 2GiB"}, ResultBytes: mib + 1,
+		Disturbance: killedAgent, Moment: midway,
+	},
+	"a rebuild outlasts a killed worker": {
+		Verb: submit, Watcher: followed, Course: once, Options: []string{"-project -project-max 2GiB"}, ResultBytes: mib + 1,
+		Disturbance: killedWorker, Moment: midway,
+	},
+	"a build in a cache directory outlasts a killed agent": {
+		Verb: submit, Watcher: followed, Course: once, Options: []string{"-project -cache-dir scratch"}, ResultBytes: mib + 1,
+		Disturbance: killedAgent, Moment: midway,
+	},
+	"a build in a cache directory outlasts a killed worker": {
+		Verb: submit, Watcher: followed, Course: once, Options: []string{"-project -cache-dir scratch"}, ResultBytes: mib + 1,
+		Disturbance: killedWorker, Moment: midway,
+	},
 	"temporary files keep their empty directories": {
 		Verb: submit, Watcher: followed, Course: afterTemp,
 	},

@@ -31,6 +31,7 @@ type job struct {
 	hasOwnFiles bool
 	hasSetup    bool
 	inProject   bool
+	cacheDir    string
 	omitted     []string // of the files of the user
 	variables   map[string]string
 	directory   string

@@ -57,6 +57,9 @@ func furnish(dir string, j *job, t task) {
 	if j.hasSetup {
 		must(prepare(dir))
 	}
+	if j.cacheDir != "" {
+		must(tree{j.cacheDir: {kind: emptyDirectory}}.write(dir))
+	}
 	files := t.files
 	if j.inProject {
 		files = j.userFiles()

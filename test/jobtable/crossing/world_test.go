@@ -57,6 +57,7 @@ func play(t *testing.T, s scenario) verdict {
 	w.want = runLocally(t, w.job)
 	w.pool = newPool(t, w.job, w.ledger)
 	must(w.userFiles().write(w.dir))
+	w.rememberEarlierResult()
 	if w.program.readsLibraries {
 		w.cache = t.TempDir()
 		w.root = suite.DirForSnapshot(t)
