@@ -158,3 +158,24 @@ remove_delay() {
   done
   rm -rf "$tmp/hub$1"
 }
+
+# start_ssh I... opens a connection from host 1 to each of these hosts, and sets ssh to a program that uses these.
+start_ssh() {
+  local host
+  mkdir /run/sshd
+  ssh-keygen -q -t ed25519 -N '' -f "$tmp/key"
+
+  ssh=$tmp/ssh
+  cat >"$ssh" <<END
+#!/bin/sh
+exec ssh -F /dev/null -i $tmp/key -S $tmp/connection-%h -o IdentitiesOnly=yes -o LogLevel=error \\
+  -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "\$@"
+END
+  chmod +x "$ssh"
+
+  for host; do
+    on "$host" /usr/sbin/sshd -f /dev/null -h "$tmp/key" -o "AuthorizedKeysFile=$tmp/key.pub" -o StrictModes=no \
+      -o "SetEnv=HOME=$tmp/home$host" || die "sshd has not started"
+    await 30 on 1 "$ssh" -MNf "10.77.0.$host" </dev/null || die "no ssh connection to n$host"
+  done
+}

@@ -53,13 +53,13 @@ row_photos() {
   local count=$((20 * SCALE)) bytes=500000 shrink='head -c 5000 {} >{}.small' host logins=()
   local percent=$((count * bytes / 100))
 
-  make_files photos $count $bytes
+  make_files photos "$count" "$bytes"
   measure "$count photos in the project" "$scagent" map -project -shell "$shrink" ::: photos/*
   check "% of the photos sent" $((up / percent)) 120
 
   # The workers must not have the second set in their caches.
   rm -r photos
-  make_files photos $count $bytes
+  make_files photos "$count" "$bytes"
   copy_for_peer
 
   measure "each photo with its task" "$scagent" map -project -exclude photos -in '{}' -shell "$shrink" ::: photos/*
@@ -105,7 +105,7 @@ row_modules() {
   measure "the same after an edit" "$scagent" submit -project -on n2 true
   measure_rsync true
 
-  measure "$tasks tasks add a file each" "$scagent" map -project -on n2 -array 1-$tasks -shell 'echo {} >out/{}'
+  measure "$tasks tasks add a file each" "$scagent" map -project -on n2 -array "1-$tasks" -shell 'echo {} >out/{}'
   check "ms of the worker's processor for a task" $((worker_ms / tasks)) $((20 + 2 * SCALE))
 }
 
@@ -176,27 +176,6 @@ start_pool() {
   done
 }
 
-# start_ssh opens a connection to each worker, and sets ssh to a program that uses these.
-start_ssh() {
-  local host
-  mkdir /run/sshd
-  ssh-keygen -q -t ed25519 -N '' -f "$tmp/key"
-
-  ssh=$tmp/ssh
-  cat >"$ssh" <<END
-#!/bin/sh
-exec ssh -F /dev/null -i $tmp/key -S $tmp/connection-%h -o IdentitiesOnly=yes -o LogLevel=error \\
-  -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "\$@"
-END
-  chmod +x "$ssh"
-
-  for host in "${workers[@]}"; do
-    on "$host" /usr/sbin/sshd -f /dev/null -h "$tmp/key" -o "AuthorizedKeysFile=$tmp/key.pub" -o StrictModes=no \
-      -o "SetEnv=HOME=$tmp/home$host" || die "sshd has not started"
-    await 30 on 1 "$ssh" -MNf "10.77.0.$host" </dev/null || die "no ssh connection to n$host"
-  done
-}
-
 # counters prints the bytes from and to the laptop, those to all workers, and the processor time of their agents in milliseconds.
 counters() {
   local host pid bytes=0 ticks=0
@@ -249,7 +228,7 @@ add_delay 1 20
 
 worker_pids=()
 start_pool
-start_ssh
+start_ssh "${workers[@]}"
 
 print_line step "KB up" "KB down" "at workers" ms
 for row in "${all_rows[@]}"; do
