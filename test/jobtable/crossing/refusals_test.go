@@ -33,6 +33,7 @@ var refusals = []refusal{
 	{word: "-renew", others: "-dir -every -all -n", reason: "it implies -reuse"},
 	{word: "-project", others: "-reuse -renew -every -dir -all -n", reason: "one run of each task changes the directory"},
 	{word: "-project-root", others: "-reuse -renew -every -dir -all -n", reason: "it implies -project"},
+	{word: "-cache-dir", others: "-py", reason: "a warm process keeps its own directory"},
 	{word: "-limit", others: "-resume -resume-failed -keep", reason: "the job is stored where its limit is counted"},
 	{word: "-key", others: "-resume -resume-failed", reason: "a key stands for the whole list"},
 }
