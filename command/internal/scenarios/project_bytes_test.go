@@ -162,3 +162,17 @@ func TestProgramFromCacheDirReturnsAsADifference(t *testing.T) {
 		}
 	})
 }
+
+func TestWholeAndPartialUploadsKeepTheirOwnDirectories(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit(noiseSteps("src", 20, 10_000) + " " + noiseSteps("build", 20, 100_000))
+		for range 4 {
+			p.run(0, "submit -project -on n2 edit list")
+			p.run(0, "submit -project -on n2 -exclude build edit list")
+		}
+
+		if listed := p.run(0, "cache -on n2"); strings.Count(listed, " directory ") != 2 {
+			t.Errorf("the worker has other than two directories:\n%s", listed)
+		}
+	})
+}

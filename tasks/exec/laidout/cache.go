@@ -243,10 +243,11 @@ func (c *Cache) ofRunLocked(job Job) *Dir {
 
 // similarLocked returns an idle directory from another run of the same owner that seems to contain
 // an earlier version of the plan's inputs: at least half of its entries, by weight, have names that
-// are in the plan. It returns nil if there is none.
-func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time) *Dir {
+// are in the plan. Among several, it returns the one with the most such weight. It may return nil.
+func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time) (best *Dir) {
+	most := int64(-1)
 	for _, d := range slices.Backward(c.dirs) {
-		if !d.use.isIdle || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) {
+		if !d.use.isIdle || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) || d.use.weight <= most {
 			continue
 		}
 
@@ -255,12 +256,12 @@ func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time) *Dir {
 			if e := d.has[wanted.Name]; e != nil {
 				named += e.weight()
 			}
-			if 2*named >= d.use.weight-d.bytecodeWeight {
-				return d
-			}
+		}
+		if 2*named >= d.use.weight-d.bytecodeWeight && named > most {
+			best, most = d, named
 		}
 	}
-	return nil
+	return best
 }
 
 func (c *Cache) tallyLocked(job Job, isUseful bool) {
