@@ -272,6 +272,7 @@ func (d *download) exchange(ctx context.Context, source, ending string, body []b
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+	raw := resp.Body
 	d.s.links.Unpack(resp, packed)
 	defer resp.Body.Close()
 
@@ -284,7 +285,16 @@ func (d *download) exchange(ctx context.Context, source, ending string, body []b
 	if err := read(watchedBody{resp.Body, idle}); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+
+	readToEnd(watchedBody{raw, idle})
 	return nil
+}
+
+// readToEnd reads the end of a body whose data has been read. Otherwise the client would close the
+// connection, and the next request would need a new handshake.
+func readToEnd(body io.Reader) {
+	const maxTrailerBytes = 64
+	io.CopyN(io.Discard, body, maxTrailerBytes)
 }
 
 // idleTimer returns a timer that ends a request after fetchIdle.

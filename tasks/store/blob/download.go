@@ -301,6 +301,7 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+	raw := resp.Body
 	d.s.links.Unpack(resp, d.total-at)
 	defer resp.Body.Close()
 
@@ -321,6 +322,10 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	d.fromHolder = resp.Header.Get(hasHeader) == strconv.FormatInt(d.total, 10)
 	if err := read(ctx, resp, idle); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
+	}
+
+	if !resp.Close {
+		readToEnd(watchedBody{raw, idle})
 	}
 	return nil
 }

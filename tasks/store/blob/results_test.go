@@ -2,8 +2,12 @@ package blob
 
 import (
 	"bytes"
+	"crypto/rand"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -75,4 +79,33 @@ func TestCachedResultThatChangedAfterItsHashIsNotUsed(t *testing.T) {
 			t.Error("Fetch has returned the changed file")
 		}
 	})
+}
+
+func TestDifferencesShareOneConnection(t *testing.T) {
+	from, to := openWithChunks(t, t.TempDir()+"/blobs"), openWithChunks(t, t.TempDir()+"/blobs")
+
+	var connections atomic.Int32
+	server := httptest.NewUnstartedServer(from)
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	server.Start()
+	defer server.Close()
+
+	data := make([]byte, 4<<20)
+	rand.Read(data)
+	k := Kin{Bases: []Member{{Hash: mustPut(t, to, data), Name: "app"}}, Name: "app"}
+
+	for range 3 {
+		rand.Read(data[:100_000])
+		name, size, _ := from.StageBytes(data) // if this fails, so does Receive
+		if _, err := to.Receive(WithKin(t.Context(), k), server.Client(), server.URL+Path+name, size); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := connections.Load(); got != 1 {
+		t.Errorf("three downloads have opened %d connections, want 1", got)
+	}
 }
