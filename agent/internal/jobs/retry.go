@@ -270,7 +270,7 @@ func filesGone(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err
 	}
-	return &api.Error{Code: api.CodeUnknownBlob, Message: "the job's uploaded files are no longer stored; hint: submit it again", Status: http.StatusBadRequest}
+	return &api.Error{Code: api.CodeUnknownBlob, Message: "the job's uploaded files are no longer stored" + submitAgainHint, Status: http.StatusBadRequest}
 }
 
 // addRepeated adds the changed tasks of a retry to its batch.
