@@ -129,41 +129,41 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 		v.setTime(e, s)
 		v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
 	}
-	if v.setsMode(e) && s.Present.Mode().Perm() != e.Mode {
-		if err := v.disk.root.Chmod(e.Name, e.Mode); err != nil {
-			return err
-		}
+	if err := v.setMode(e, s); err != nil {
+		return err
 	}
 	return v.discard(e)
 }
 
-// touch handles a file that the task has rewritten with the uploaded contents. If the user or another
-// task has written the local file since, it stays as it is.
+// touch handles a file that the task has returned with the uploaded contents. As in refresh, it keeps
+// its time if the user or another task has written it since.
 func (v *delivery) touch(e *Entry) error {
 	here, err := v.disk.lookUp(e.Name)
-	if here == nil {
+	if here == nil || !here.Mode().IsRegular() {
 		return err
 	}
 
 	s := v.subjectAt(e.Name, here, nil)
-	if s.isNewHere() || !s.Holds(decide.AsSent) {
+	v.unsynced = append(v.unsynced, s.Path)
+
+	if !s.isNewHere() && s.Holds(decide.AsSent) {
+		isEdit := s.isEdit()
+		v.setTime(e, s)
+
+		v.written[e.Name] = true
+		v.placed.Add(e.Name, local.At(v.disk.root, e.Name), isEdit)
+		v.noteHashed(e)
+		v.report.Written = append(v.report.Written, s.Path)
+	}
+	return v.setMode(e, s)
+}
+
+// setMode gives the local file the mode of e, if the task has chosen that.
+func (v *delivery) setMode(e *Entry, s *subject) error {
+	if !v.setsMode(e) || s.Present.Mode().Perm() == e.Mode {
 		return nil
 	}
-	v.written[e.Name] = true
-	isEdit := s.isEdit()
-
-	if v.setsMode(e) && here.Mode().Perm() != e.Mode {
-		if err := v.disk.root.Chmod(e.Name, e.Mode); err != nil {
-			return err
-		}
-	}
-	v.setTime(e, s)
-
-	v.placed.Add(e.Name, local.At(v.disk.root, e.Name), isEdit)
-	v.noteHashed(e)
-	v.unsynced = append(v.unsynced, s.Path)
-	v.report.Written = append(v.report.Written, s.Path)
-	return nil
+	return v.disk.root.Chmod(e.Name, e.Mode)
 }
 
 // setTime gives the local file the time of e.

@@ -157,6 +157,14 @@ func TestHardLinkedResultsBecomeLooseFiles(t *testing.T) {
 	})
 }
 
+func TestModeReachesAResultWhoseOtherNameIsReplaced(t *testing.T) {
+	withLargeResults(t, func(t *testing.T, p *projectPool) {
+		p.job("large,a,2 hardlink,z,a")
+		p.job("large,a,3 chmod,z,755")
+		p.wantFiles("a=" + large("3") + " d/b=" + large("b") + " src=2 z(755)=" + large("2"))
+	})
+}
+
 func TestFetchSelectsTheSecondNameOfALargeResult(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		id := p.runDetached("-on n2 -project", "large,a,1 hardlink,z,a")
