@@ -68,13 +68,7 @@ type delivery struct {
 // change it.
 var AfterStep = func() {}
 
-func (d *Directory) apply(stage string, c *Changes) (Report, error) {
-	root, err := os.OpenRoot(d.top)
-	if err != nil {
-		return Report{}, err
-	}
-	defer root.Close()
-
+func (d *Directory) newDelivery(root *os.Root, stage string, c *Changes) *delivery {
 	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, isSynced: c.needsSyncs()}
 	v.done = ledger.Delivery{Task: c.Task, Run: c.Run, SentAt: d.project.SentAt, Project: d.project, IsAlways: c.IsAlways}
 	v.formers = map[string]*filetree.Former{}
@@ -95,11 +89,21 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	for _, e := range c.Entries {
 		v.arriving[e.Name] = true
 	}
+	return v
+}
 
+func (d *Directory) apply(stage string, c *Changes) (Report, error) {
+	root, err := os.OpenRoot(d.top)
+	if err != nil {
+		return Report{}, err
+	}
+	defer root.Close()
+
+	v := d.newDelivery(root, stage, c)
 	isDelivered, outcome := d.Delivered(c.Task, c.IsAlways)
 	if !isDelivered {
 		err := v.change()
-		v.report.Notes = append(v.report.Notes, slices.Concat(v.decided.Notes(v.bin.Dir), v.bin.TakeNotes())...)
+		v.addDecidedNotes()
 		if err != nil {
 			return v.report, err
 		}
@@ -112,6 +116,10 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 
 	err = v.clearStage()
 	return v.report, cmp.Or(err, outcome)
+}
+
+func (v *delivery) addDecidedNotes() {
+	v.report.Notes = append(v.report.Notes, slices.Concat(v.decided.Notes(v.bin.Dir), v.bin.TakeNotes())...)
 }
 
 // change applies as many of the changes as it can. If it returns an error, the delivery stays

@@ -161,8 +161,11 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 	}
 
 	c.Project = d.project
-	if err := writeRecord(stage, c); err != nil {
-		return Report{}, fmt.Errorf("can't write to %s: %w", d.top, filetree.WithoutTemporary(err))
+	file := c.onlyFile()
+	if file == nil { // the syncs may take long, so don't hold the lock yet
+		if err := writeRecord(stage, c); err != nil {
+			return Report{}, d.writeError(err)
+		}
 	}
 
 	unlock, err := lock(ctx, d.top)
@@ -179,12 +182,27 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 		return Report{Notes: notes}, err
 	}
 
+	if file != nil {
+		report, isDone, err := d.applyOnlyFile(filepath.Base(stage), c, file)
+		if isDone || err != nil {
+			report.Notes = append(notes, report.Notes...)
+			return report, err
+		}
+		if err := writeRecord(stage, c); err != nil {
+			return Report{Notes: notes}, d.writeError(err)
+		}
+	}
+
 	if err := os.Rename(stage, filepath.Join(d.top, pendingName())); err != nil {
 		return Report{Notes: notes}, err
 	}
 	report, err := d.apply(pendingName(), c)
 	report.Notes = append(notes, report.Notes...)
 	return report, err
+}
+
+func (d *Directory) writeError(err error) error {
+	return fmt.Errorf("can't write to %s: %w", d.top, filetree.WithoutTemporary(err))
 }
 
 // lock waits until no other command of this user changes a project.

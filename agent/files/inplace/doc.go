@@ -23,6 +23,9 @@
 // and are recorded in the ledger only then (torn.go). Directories above the project are never
 // synced.
 //
+// A delivery of one small file takes a shortcut: it needs no record, and at most one sync of its
+// own (onefile.go).
+//
 // The local file system decides whether names that differ only in case are the same. On macOS, a
 // task's mv a.JPG a.jpg renames the file, and a new readme conflicts with an existing README.
 //

@@ -39,13 +39,25 @@ func (v *delivery) place(e *Entry) error {
 		return v.touch(e)
 	}
 
-	arriving := v.stagedFile(e)
-	if arriving == nil { // a command that was killed has already placed it
+	s, err := v.subjectFor(e)
+	if err != nil {
+		return err
+	}
+	if s == nil { // a command that was killed has already placed it
 		v.notePlacedEarlier(e)
 		return nil
 	}
+	return v.carryOut(decide.Change(s.holds), e, s)
+}
+
+// subjectFor returns the subject for a staged entry, or nil if it is no longer in the stage.
+func (v *delivery) subjectFor(e *Entry) (*subject, error) {
+	arriving := v.stagedFile(e)
+	if arriving == nil {
+		return nil, nil
+	}
 	if err := v.checkWorkInGit(e.Name); err != nil {
-		return err
+		return nil, err
 	}
 	if v.HasFailed {
 		v.done.Failed = append(v.done.Failed, v.failedFile(e.Name, arriving))
@@ -53,14 +65,12 @@ func (v *delivery) place(e *Entry) error {
 
 	here, err := v.disk.lookUp(e.Name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if here != nil && here.IsDir() {
-		return &blockedError{e.Name, "is a directory locally"}
+		return nil, &blockedError{e.Name, "is a directory locally"}
 	}
-
-	s := v.subjectAt(e.Name, here, arriving)
-	return v.carryOut(decide.Change(s.holds), e, s)
+	return v.subjectAt(e.Name, here, arriving), nil
 }
 
 func (v *delivery) notePlacedEarlier(e *Entry) {

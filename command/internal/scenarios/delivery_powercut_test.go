@@ -168,6 +168,50 @@ func TestNewFilesBesideChangedOneShareTheirSyncs(t *testing.T) {
 	})
 }
 
+func TestTaskThatReplacesOneFileWaitsForOneSync(t *testing.T) {
+	for _, name := range []string{"a", "d/a"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			disk := p.withVolatileDisk()
+			p.edit("write," + name + ",1")
+			disk.settle()
+
+			p.run(0, "submit -project edit write,%s,2", name)
+			disk.cutPower()
+
+			p.wantFiles(name + "=2")
+			if disk.syncs != 2 {
+				t.Errorf("replacing %s took %d groups of syncs, want one for its contents and a shared one for its name", name, disk.syncs)
+			}
+		})
+	}
+}
+
+func TestPowerCutLeavesWholeVersionOfOneReplacedFile(t *testing.T) {
+	for syncs, want := range []string{"a=1", "a=2"} {
+		for _, steps := range []int{0, 1, 100} {
+			inProjectPool(t, func(t *testing.T, p *projectPool) {
+				disk := p.withVolatileDisk()
+				p.edit("write,a,1")
+				disk.settle()
+				p.runDetached("-project", "write,a,2")
+
+				disk.failAfter(syncs)
+				p.runUntilStep(steps, "attach last")
+				disk.cutPower()
+				if got, _ := os.ReadFile("a"); "a="+string(got) != want {
+					t.Errorf("after %d syncs and a power cut, a=%s, want %s", syncs, got, want)
+				}
+
+				p.run(0, "fetch last")
+				disk.cutPower()
+				if got, _ := os.ReadFile("a"); string(got) != "2" {
+					t.Errorf("after fetch, a=%s, want a=2", got)
+				}
+			})
+		}
+	}
+}
+
 func TestSyncsStopAtTheTopOfTheProject(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		disk := p.withVolatileDisk()
