@@ -245,7 +245,8 @@ func (d *Dir) drop(why fallback.Reason, err error) {
 func (d *Dir) isUsefulFor(p *Plan) bool {
 	var weight int64
 	for name, e := range d.has {
-		if e.serves(p.entry(name)) {
+		isEverywhere := e.IsFixture && e.Mode.IsDir() // unrelated plans have it too
+		if !isEverywhere && e.serves(p.entry(name)) {
 			weight += e.weight()
 		}
 		if weight >= minWeight {

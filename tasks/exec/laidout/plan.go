@@ -22,6 +22,9 @@ type Entry struct {
 	Content uint64 // identifies the contents or link target, whatever the name; if 0, a file or link is never reused
 	Linked  bool   // the file has several hard links, and Content covers their names too
 
+	// IsFixture marks an entry that the worker adds of its own accord, which isn't an input.
+	IsFixture bool
+
 	list   *List           // the List that contains the entry, or nil
 	extent filetree.Extent // position in that list's packed tree, if it has one
 
@@ -75,6 +78,10 @@ type totals struct {
 
 func (t *totals) add(e *Entry) {
 	t.weight += e.weight()
+	if e.IsFixture {
+		return
+	}
+
 	if e.ModTime.After(t.newest) {
 		t.newest = e.ModTime
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
@@ -34,8 +35,10 @@ type HomeCaches struct{ *homeCaches }
 
 // homeCaches is separate so that HomeCaches stays comparable.
 type homeCaches struct {
-	dirs  *dircache.Cache
-	times timePlans
+	dirs    *dircache.Cache
+	times   timePlans
+	scripts inlineScripts
+	started time.Time // constant
 
 	projectDirs *dircache.Cache // see project_cachedirs.go
 	turns       cacheTurns
@@ -49,7 +52,6 @@ type homeCaches struct {
 type entryUse struct {
 	holders int           // the number of heldCaches
 	shared  []sharedCache // the caches that the project shares; nil until its first task starts
-	scripts inlineScripts // has its own mutex
 }
 
 // NewHomeCaches returns the value of Config.HomeCaches. The user of the tasks must be able to reach dir.
@@ -75,7 +77,7 @@ func NewHomeCaches(dir, projectDirs string, b *budget.Budget, logger *slog.Logge
 	ofProjects.Kind = budget.CacheDir
 	ofProjects.Fragile = true
 
-	return &HomeCaches{&homeCaches{dirs: dircache.New(homes), projectDirs: dircache.New(ofProjects), uses: map[string]*entryUse{}}}
+	return &HomeCaches{&homeCaches{dirs: dircache.New(homes), started: time.Now(), projectDirs: dircache.New(ofProjects), uses: map[string]*entryUse{}}}
 }
 
 // Sweep removes the incomplete entries that earlier agents left behind, and applies the budget.

@@ -70,7 +70,8 @@ type homeLinks struct {
 	user        *process.User // of the task; may be nil
 
 	mixed   []mixedPlace
-	targets map[string]bool // of the links that were made in HOME
+	laidOut map[string]string // the targets of the links that HOME already has, by name
+	targets map[string]bool   // of the links that were made in HOME
 }
 
 // mixedPlace is a common cache directory, such as ~/.cache, that the setup has already created. It
@@ -99,6 +100,7 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	}
 	l.sharedPath = held.sharedFiles()
 	l.sharedShown = held.sharedShown(t)
+	l.laidOut = d.layout.homeTargets()
 	d.caches = l
 
 	if t.Image != nil {
@@ -127,6 +129,8 @@ func (l *homeLinks) resolve(name string) string {
 	}
 	return path.Join(l.shown, name)
 }
+
+func (p cachePlace) appliesHere() bool { return p.system == "" || p.system == runtime.GOOS }
 
 // isMoved reports whether the task or its worker has chosen another place for the cache.
 func (p cachePlace) isMoved(t *tasks.Task, env []string) bool {
@@ -159,7 +163,7 @@ func (d *Dir) CachePlaces() (names []string) {
 	}
 
 	for _, place := range cachePlaces {
-		if place.system == "" || place.system == runtime.GOOS {
+		if place.appliesHere() {
 			names = append(names, place.inHome)
 		}
 	}
@@ -182,11 +186,20 @@ func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error
 
 // linkPlace links a place in HOME to its persistent cache, and reports whether it succeeded.
 func (l *homeLinks) linkPlace(place cachePlace) bool {
-	if place.system != "" && place.system != runtime.GOOS {
+	if !place.appliesHere() {
 		return false
 	}
+
+	target, isLaidOut := l.laidOut[place.inHome]
 	if !place.isLock && mkdirAllForUser(l.user, l.files, place.name) != nil {
+		if isLaidOut {
+			l.home.Remove(place.inHome) // tools fail on a dangling link
+		}
 		return false
+	}
+	if isLaidOut {
+		l.targets[target] = true
+		return true
 	}
 
 	// Replace a lock file that the setup left, since it wouldn't protect the shared caches.

@@ -39,7 +39,7 @@ func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
 		return
 	}
 
-	scripts := held.use.scripts.in(d.path, t.Project.SentAt)
+	scripts := held.caches.scripts.in(d.path, upload{held.project.Dir(), t.Project.SentAt.UTC()})
 	if len(scripts) == 0 {
 		return
 	}
@@ -116,24 +116,40 @@ func (d *Dir) spellingsOf(t *tasks.Task, name string) []string {
 	}
 }
 
-// inlineScripts remembers a project's scripts with inline metadata, so that the tasks of a list
-// search for them only once.
+// maxSearchedUploads limits how many uploads inlineScripts remembers.
+const maxSearchedUploads = 64
+
+// inlineScripts remembers the scripts with inline metadata in recent uploads, so that the tasks of
+// a list search for them only once. The zero value is ready, and safe for concurrent use.
 type inlineScripts struct {
-	mu     sync.Mutex // held during the search
-	sentAt time.Time  // identifies the version of the project that was searched
-	names  []string
+	mu       sync.Mutex // not held during a search
+	searches map[upload]func() []string
 }
 
-// in returns the scripts in dir, a copy of the project that was uploaded at sentAt.
-func (s *inlineScripts) in(dir string, sentAt time.Time) []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// upload identifies a version of a project.
+type upload struct {
+	entry  string // the directory of the project's cache entry
+	sentAt time.Time
+}
 
-	if sentAt.IsZero() || !sentAt.Equal(s.sentAt) {
-		s.sentAt = sentAt
-		s.names = findInlineScripts(dir)
+// in returns the scripts in dir, which is a copy of u.
+func (s *inlineScripts) in(dir string, u upload) []string {
+	if u.sentAt.IsZero() {
+		return findInlineScripts(dir)
 	}
-	return s.names
+
+	s.mu.Lock()
+	search := s.searches[u]
+	if search == nil {
+		if s.searches == nil || len(s.searches) >= maxSearchedUploads {
+			s.searches = map[upload]func() []string{}
+		}
+		search = sync.OnceValue(func() []string { return findInlineScripts(dir) })
+		s.searches[u] = search
+	}
+	s.mu.Unlock()
+
+	return search()
 }
 
 func findInlineScripts(dir string) (names []string) {

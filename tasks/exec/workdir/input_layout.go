@@ -35,6 +35,7 @@ type layout struct {
 	tree          *laidout.List   // empty without a tree
 	parts         []*laidout.List // the parts of a project
 	below         []*laidout.List
+	home          plannedHome
 	sharedSources []string  // identifies the sources of parts and below
 	source        io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
 }
@@ -95,6 +96,8 @@ func (l *layout) makePlan(ctx context.Context, c *Config, job laidout.Job, a *ta
 		c.Layouts.NoteNoPlan(job, err)
 		return nil, nil
 	}
+
+	l.home = planHome(heldCachesOf(ctx), a.Task, view)
 
 	plan, err := l.plan(c, job, a.Task, v == nil)
 	if err != nil {
@@ -164,7 +167,7 @@ func (l *layout) planOwn(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
 	}
 
 	plan := laidout.NewPlan([]*laidout.List{l.tree})
-	return plan, addEach(plan.Add, fixed, l.tree.Entries, inputs)
+	return plan, addEach(plan.Add, fixed, l.home.entries, l.tree.Entries, inputs)
 }
 
 // planShared returns a plan with only the parts of a project and the prepared files.
