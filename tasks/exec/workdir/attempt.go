@@ -118,10 +118,8 @@ func runClaimed(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir
 	defer cleanUp(remains, d.Remove, &out)
 
 	d.cfg = cfg
-	d.link = cfg.Shortcut.link(d.base, d.link)
-	if d.spare != nil {
-		d.spare.dir.link = d.link
-	} else {
+	d.useShortcut(cfg.Shortcut)
+	if d.spare == nil {
 		defer remains.CleanUp(func() { os.Remove(d.link) }) // fails if the directory has no link
 	}
 
@@ -135,9 +133,10 @@ func hasEnvironment(t *tasks.Task) bool { return t.Setup != nil || t.Image != ni
 func keepsModulesInTmp(t *tasks.Task) bool { return opaque.IsOfPythonPackage(t) }
 
 // mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
-func mayUseSpare(t *tasks.Task) bool {
-	return !hasInputs(t) && t.Checkpoint == nil && t.KeepFailed == 0
-}
+func mayUseSpare(t *tasks.Task) bool { return !hasInputs(t) && leavesNoDirectory(t) }
+
+// leavesNoDirectory reports whether a task's directories are needed only while its program runs.
+func leavesNoDirectory(t *tasks.Task) bool { return t.Checkpoint == nil && t.KeepFailed == 0 }
 
 // run fills the directory, calls do, and adds the outputs to its outcome.
 func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {

@@ -7,8 +7,10 @@
 //	ROOT/TASK-ATTEMPT/           the work directory; also $HOME
 //	ROOT/TASK-ATTEMPT/.tmp/      $TMPDIR, which the task reaches by a shorter path (Shortcut)
 //	ROOT/TASK-ATTEMPT.out/       outputs, while they are collected
+//	ROOT/TASK-ATTEMPT.out.tree   outputs, while they are packed
 //	ROOT/TASK-ATTEMPT.elsewhere  a file with the path of a directory that the attempt made outside ROOT
 //	ROOT/spare-N/                a directory that attempts without inputs use in turn (Spares)
+//	ROOT/spare-N-X/              the directory of a task in a project, whose TMPDIR is in spare-N
 //	ROOT/laid-out/N/             a directory with inputs, cached between attempts (package laidout)
 //	ROOT/../project-KEY-N/       a project without mounts; successive attempts get the same path
 //

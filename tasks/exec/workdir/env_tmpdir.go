@@ -38,6 +38,14 @@ func shortcutPath(root string) string {
 	return "/tmp/scagent-t" + base32.StdEncoding.EncodeToString(sum[:])[:7]
 }
 
+// useShortcut gives d its link, which a spare directory keeps for its next attempt. s may be nil.
+func (d *Dir) useShortcut(s *Shortcut) {
+	d.link = s.link(d.base, d.link)
+	if d.spare != nil {
+		d.spare.dir.link = d.link
+	}
+}
+
 // link returns a symbolic link that points to the directory to. It reuses the link old if that
 // still points there, and otherwise creates a new one. It returns "" if no link can be made.
 func (s *Shortcut) link(to, old string) string {

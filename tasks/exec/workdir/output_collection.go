@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
@@ -210,6 +211,8 @@ type collector struct {
 	parent *os.Root // the directory that contains the work directories
 	work   string   // the path of the work directory in parent
 	stage  string   // the path of the staging directory in parent
+
+	makeStage func() error // makes the staging directory on its first call; small packed outputs need none
 }
 
 // note adds a note on a file that matches a pattern but is left out.
@@ -249,9 +252,7 @@ func (c *collector) keepAll() (err error) {
 	defer c.parent.Close()
 
 	c.stage = filepath.Base(c.dir.base) + ".out"
-	if err := c.parent.Mkdir(c.stage, 0o700); err != nil {
-		return internal("collect outputs", err)
-	}
+	c.makeStage = sync.OnceValue(func() error { return c.parent.Mkdir(c.stage, 0o700) })
 	defer c.parent.RemoveAll(c.stage)
 
 	if err := c.keepReturned(); err != nil {
@@ -304,6 +305,10 @@ var errOtherUser = errors.New("belongs to another user")
 // keepFile moves item i, a file, to the staging directory and hands it to keep. It checks
 // the file there, where the task's user cannot replace it.
 func (c *collector) keepFile(out *tasks.OutputFile, i int, keep func(path string) (tasks.Content, error)) error {
+	if err := c.makeStage(); err != nil {
+		return err
+	}
+
 	from := filepath.Join(c.work, filepath.FromSlash(out.Name))
 	staged := filepath.Join(c.stage, strconv.Itoa(i))
 	err := c.parent.Rename(from, staged)

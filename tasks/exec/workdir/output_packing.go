@@ -23,11 +23,12 @@ const apartBytes = project.MinLooseBytes
 // pack packs the files found into one tree, with notes on those that were left out. It is
 // for tasks with PackOutputs.
 func (c *collector) pack() error {
-	name := filepath.Join(c.stage, "tree")
-	f, err := c.parent.Create(name)
+	name := c.stage + ".tree"
+	f, err := c.parent.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return internal("collect outputs", err)
 	}
+	defer c.parent.Remove(name) // unless it was moved
 	defer f.Close()
 
 	b := bufio.NewWriterSize(budget.Writer(c.ctx, f), 256<<10)

@@ -62,6 +62,8 @@ func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bo
 			ctx = context.WithValue(ctx, stablePathKey{}, view.Path)
 			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
 		}
+
+		view.isPlain = true
 		return RunIn(ctx, cfg, forProject(a, isShown), view, do)
 	}
 

@@ -81,7 +81,7 @@ func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
 // to be reused. It does nothing if that cache wouldn't keep the directory.
 func (c *Config) layOut(ctx context.Context, a *tasks.Attempt) error {
 	view := View{Sub: ProjectName, isAhead: true}
-	d, err := createView(c, a, view)
+	d, err := createView(c, a, view, nil)
 	if err != nil {
 		return err
 	}

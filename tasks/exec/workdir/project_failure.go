@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -148,7 +149,11 @@ func (c *collector) omitsContent(i int, st fs.FileInfo) bool {
 // the tree, and the files that the tree omits, into the worker's cache. Errors in that are ignored,
 // because whoever fetches the changes is told which files are missing.
 func (c *collector) keepTreeOfChanges(staged string) (tasks.Content, error) {
-	spare := staged + ".spare"
+	if err := c.makeStage(); err != nil {
+		return tasks.Content{}, err
+	}
+
+	spare := filepath.Join(c.stage, "tree")
 	if err := c.parent.Link(staged, spare); err != nil {
 		c.copyStaged(staged, spare)
 	}

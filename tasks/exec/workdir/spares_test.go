@@ -287,3 +287,56 @@ func TestSpareDirectoryKeepsItsLink(t *testing.T) {
 		}
 	})
 }
+
+func TestTasksOfProjectUseSpareForTmpdir(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLender(t, nil)
+		run := func(do func(tmp string)) (tmp string) {
+			var home string
+			task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: "/p"}}}
+			out := workdir.Run(t.Context(), &l.cfg, attempt(task, nil), func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
+				tmp, home = d.Tmp(), d.Home()
+				if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+					t.Errorf("TMPDIR contains %v, %v; want nothing", left, err)
+				}
+				do(tmp)
+				return tasks.Outcome{}
+			})
+
+			if _, err := os.Lstat(home); out.Code != tasks.OK || err == nil {
+				t.Fatalf("the task ends with %+v, and Lstat of its HOME = %v; want success and no HOME", out, err)
+			}
+			return tmp
+		}
+		nothing := func(string) {}
+
+		run(nothing)
+		time.Sleep(time.Minute)
+		first := run(nothing)
+		second := run(func(tmp string) { os.WriteFile(filepath.Join(tmp, "left"), nil, 0o600) })
+		third := run(nothing)
+		if second != first || third == second {
+			t.Errorf("the tasks had the TMPDIRs %s, %s and %s; want the same one until a task writes there", first, second, third)
+		}
+	})
+}
+
+func TestPackingSmallOutputsMakesNoDirectory(t *testing.T) {
+	l := newLender(t, nil)
+	a := attempt(&tasks.Task{Outputs: []string{"a"}, PackOutputs: true}, nil)
+
+	dirs := -1
+	a.Keep = func(string) (tasks.Content, error) {
+		found, err := filepath.Glob(filepath.Join(l.cfg.Root, "*.out"))
+		dirs = len(found)
+		return tasks.Content{}, err
+	}
+	out := workdir.Run(t.Context(), &l.cfg, a, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
+		os.WriteFile(filepath.Join(d.Path(), "a"), nil, 0o600)
+		return tasks.Outcome{}
+	})
+
+	if left, _ := filepath.Glob(filepath.Join(l.cfg.Root, "*.out*")); out.Code != tasks.OK || dirs != 0 || len(left) > 0 {
+		t.Errorf("the task ends with %+v, makes %d staging directories and leaves %q; want success and none", out, dirs, left)
+	}
+}

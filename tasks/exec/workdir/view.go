@@ -3,6 +3,7 @@ package workdir
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"os"
 	"path/filepath"
@@ -81,6 +82,7 @@ type View struct {
 	InputList string
 
 	isStable bool // Path is a stable path, on which the directory's contents don't depend
+	isPlain  bool // no setup or image needs the scratch directory for anything but TMPDIR
 	isAhead  bool // the directory is only being filled ahead of its attempt
 }
 
@@ -105,7 +107,13 @@ type view struct {
 // RunIn runs an attempt as Run does, but in the directory that v describes. It ignores the task's
 // Setup and Image.
 func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
-	d, err := createView(cfg, a, v)
+	var spare *Dir
+	if s := cfg.Spares; s != nil && v.isPlain && leavesNoDirectory(a.Task) {
+		spare = s.lend()
+		defer s.done()
+	}
+
+	d, err := createView(cfg, a, v, spare)
 	if err != nil {
 		return unready(ctx, err)
 	}
@@ -122,12 +130,15 @@ func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*
 	return d.run(ctx, a, do)
 }
 
-// createView makes the scratch directory of a view, and returns the work directory, which does not exist yet.
-func createView(cfg *Config, a *tasks.Attempt, v View) (*Dir, error) {
-	scratch, err := Create(cfg.Root, a)
-	if err != nil {
+// createView returns the work directory of a view, which does not exist yet. If scratch is nil, it
+// makes the scratch directory. Otherwise scratch comes from Spares.
+func createView(cfg *Config, a *tasks.Attempt, v View, scratch *Dir) (_ *Dir, err error) {
+	if scratch != nil { // it must stay unchanged, so the work directory can't be in it
+		v.Path = cmp.Or(v.Path, scratch.path+"-"+rand.Text()[:10])
+	} else if scratch, err = Create(cfg.Root, a); err != nil {
 		return nil, err
 	}
+	scratch.useShortcut(cfg.Shortcut)
 
 	base := cmp.Or(v.Path, filepath.Join(scratch.path, upperName))
 	v.Shown = cmp.Or(v.Shown, base)
@@ -135,14 +146,14 @@ func createView(cfg *Config, a *tasks.Attempt, v View) (*Dir, error) {
 		path: filepath.Join(base, v.Sub),
 		base: base,
 		cfg:  cfg,
-		link: cfg.Shortcut.link(scratch.base, ""),
+		link: scratch.link,
 		view: &view{View: v, scratch: scratch, project: a.Task.Project},
 	}, nil
 }
 
 // makeView makes the work directory, and lets the task's user reach TMPDIR.
 func (d *Dir) makeView() error {
-	if u := d.cfg.User; u != nil {
+	if u := d.cfg.User; u != nil && d.view.scratch.spare == nil {
 		if err := os.Chown(d.Tmp(), int(u.UID), int(u.GID)); err != nil {
 			return err
 		}
@@ -228,7 +239,9 @@ func (d *Dir) copyBelow(ctx context.Context, base *os.Root) error {
 
 func (d *Dir) removeView() error {
 	d.Close()
-	os.Remove(d.link) // fails if the directory has no link
+	if d.view.scratch.spare == nil {
+		os.Remove(d.link) // fails if the directory has no link
+	}
 	if unmount := d.view.Unmount; unmount != nil {
 		unmount()
 	}
