@@ -201,3 +201,32 @@ func TestStartingProcessOfAnotherTaskIsNoSurvivor(t *testing.T) {
 		t.Error("a child with the name of this process counts as a survivor")
 	}
 }
+
+func TestDirectoryThatHasGrownIsWatched(t *testing.T) {
+	c := newTestCache(Config{Dir: t.TempDir() + "/idle", Remove: (*os.Root).RemoveAll})
+	defer c.Close()
+	c.holds[Job{}]++
+	newSealedDir(t, c).Return(t.Context())
+
+	plan := NewPlan(nil)
+	for i := range 2 * MinWatchedEntries {
+		must(t, plan.Add(&Entry{Name: fmt.Sprint("sub/", i), Mode: 0o600, Content: 1}))
+	}
+
+	var d *Dir
+	for range 5 {
+		d = take(t, c, Job{}, plan)
+		d.MoveTo(c.cfg.Dir + "-attempt")
+		for name := range plan.entries {
+			if d.Lacks(name) {
+				must(t, os.WriteFile(filepath.Join(d.path, name), nil, 0o600))
+			}
+		}
+		must(t, d.Seal())
+		d.Return(t.Context())
+	}
+
+	if !d.snapshot.IsWatched() {
+		t.Errorf("a directory with %d entries is still scanned for each task", d.snapshot.Len())
+	}
+}

@@ -82,11 +82,12 @@ func (e *editor) repair() error {
 	return e.closeDirs(kept)
 }
 
-// watchIfScannedOften starts watching a small directory once the tasks of one job have scanned it
-// often, which saves the job's remaining tasks the scans. A task in a project needs two scans.
+// watchIfScannedOften starts watching a directory once the tasks of one job have scanned it often,
+// which saves the job's remaining tasks the scans. A task in a project needs two scans. The
+// directory may be large, if it was small when it was first filled.
 func (e *editor) watchIfScannedOften(isSameList bool) {
 	entries := e.snapshot.Len()
-	if !isSameList || entries < minLateWatchedEntries || entries >= MinWatchedEntries {
+	if !isSameList || entries < minLateWatchedEntries {
 		e.scanned = 0
 		return
 	}
