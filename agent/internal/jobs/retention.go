@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -38,8 +37,6 @@ func (svc *Service) removalOf(run tasks.ID) *tasks.Removal {
 	return svc.backend.Removal(run)
 }
 
-const submitAgainHint = "; hint: submit it again"
-
 // ExplainRemoval extends an error about the missing files of a job or task, to say when and why
 // they were removed. It returns err unchanged if that isn't known.
 func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) error {
@@ -53,10 +50,10 @@ func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) 
 	}
 
 	explained := *api.ErrorOf(err)
-	explained.Message += "; note: the job's files were removed " + job.Removed.String()
-	if job.Removed.Reason == tasks.RemovedForNewerFailures {
-		explained.Message = strings.Replace(explained.Message, submitAgainHint, "", 1)
-		explained.Message += "; hint: to retry it with your current files, run: scagent retry -project " + id.Short()
+	removal := "; note: the job's files were removed " + job.Removed.String()
+	explained.Message += removal
+	if job.Removed.Reason == tasks.RemovedForNewerFailures { // only its inputs are gone
+		explained.Message = inputsGone + removal + "; hint: to retry it with your current files, run: scagent retry -project " + id.Short()
 	}
 	return &explained
 }

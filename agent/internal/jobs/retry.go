@@ -264,13 +264,15 @@ func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Su
 	return s, svc.unknown(id, err)
 }
 
+const inputsGone = "the job's uploaded files are no longer stored"
+
 // filesGone replaces a "blob not found" error during a retry with one saying that the job's
 // uploaded files are gone. Other errors are returned unchanged.
 func filesGone(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err
 	}
-	return &api.Error{Code: api.CodeUnknownBlob, Message: "the job's uploaded files are no longer stored" + submitAgainHint, Status: http.StatusBadRequest}
+	return &api.Error{Code: api.CodeUnknownBlob, Message: inputsGone + "; hint: submit it again", Status: http.StatusBadRequest}
 }
 
 // addRepeated adds the changed tasks of a retry to its batch.
