@@ -68,8 +68,7 @@ type looseCopies struct {
 	files   []*tasks.Input
 }
 
-func newLooseCopies(t *tasks.Task) *looseCopies {
-	c := &looseCopies{}
+func newLooseCopies(t *tasks.Task) (c looseCopies) {
 	if files := project.LooseFiles(t.Inputs); t.Project != nil && len(files) > 0 {
 		c.isLoose = map[string]bool{}
 		for _, in := range files {
@@ -89,6 +88,9 @@ func (c *looseCopies) take(in *tasks.Input) bool {
 
 func (c *looseCopies) put(ctx context.Context, d *Dir, a *tasks.Attempt, root *os.Root) error {
 	const maxCopies = 4
+	if len(c.files) == 0 {
+		return nil
+	}
 
 	for _, in := range c.files { // the copies would race for their common directories
 		if err := filetree.MkdirAll(root, path.Dir(in.Name)); err != nil {
