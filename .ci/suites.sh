@@ -6,7 +6,7 @@
 # These suites start real processes, and wait much of their time. In each list, the longest come first.
 waiting=(hosts oracle chaos versions page mine python environments service platforms snakemake slurm images pipe users)
 # These start real processes too, but keep the processors busy.
-busy=(packages shuffled container unprivileged race release)
+busy=(packages shuffled container unprivileged developer race release)
 # These only compute, so they can run at the lowest priority.
 computed=(worlds transfers keepers model crossing nights scale tracing vet workflows)
 # These run only on request, and alone. The gate has compat.
@@ -76,6 +76,7 @@ suite_oracle() { timeout --foreground 1h test/suites/oracle.sh; }
 suite_users() { test/suites/userbuild.sh; }
 suite_container() { test/suites/strangers.sh container; }
 suite_unprivileged() { test/suites/strangers.sh user; }
+suite_developer() { test/suites/strangers.sh developer; }
 
 prepare_service() { install_tools mmdebstrap systemd-container && install_from_conda goreleaser; }
 suite_service() { test/suites/service.sh; }

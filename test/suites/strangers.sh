@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Runs the README's two commands, whole, on machines that are unlike that of the gate. Both have a source archive without .git.
+# Runs the README's two commands, whole, on machines that are unlike that of the gate. All have a source archive without .git.
 #
 #   test/suites/strangers.sh SETTING [ARGUMENT...]     the arguments are those of go test; with any, the demo is omitted
 #
 #   container   root with the capabilities of Docker: no mounts, no namespaces, no cgroups, no FUSE, no Python, no Node.js;
 #               another user's processes start all the time
 #   user        a user without root, with a long, linked and private TMPDIR, as on a Mac
+#   developer   such a user who also works with scagent: its variables, a default secret, and common names for accounts and the host
 #
 # It needs root, and a TMPDIR that can hold an overlay.
 set -euo pipefail
@@ -21,8 +22,8 @@ docker_capabilities=(audit_write chown dac_override fowner fsetid kill mknod net
 everywhere=(TestAgentsOnLoopbackRunJobs)
 
 setting=${1-}
-if [ "$setting" != container ] && [ "$setting" != user ]; then
-  echo "usage: test/suites/strangers.sh container|user [ARGUMENT...]" >&2
+if [[ ! $setting =~ ^(container|user|developer)$ ]]; then
+  echo "usage: test/suites/strangers.sh container|user|developer [ARGUMENT...]" >&2
   exit 2
 fi
 
@@ -33,7 +34,7 @@ if [ -z "${STRANGER_DIR-}" ]; then
   trap 'rm -rf --one-file-system "$work"' EXIT
   chmod 755 "$work"
 
-  STRANGER_DIR=$work unshare --mount --net --pid --fork --kill-child --mount-proc test/suites/strangers.sh "$@"
+  STRANGER_DIR=$work unshare --mount --net --uts --pid --fork --kill-child --mount-proc test/suites/strangers.sh "$@"
   exit
 fi
 work=$STRANGER_DIR
@@ -119,6 +120,26 @@ enter_user() {
 
   become=(setpriv --reuid "$uid" --regid "$uid" --init-groups)
   variables=("GOCACHE=$work/cache" "TMPDIR=$work/$long/" USER=stranger)
+}
+
+enter_developer() {
+  local name id=5000 config=$work/home/.config
+  enter_user
+  hostname n1
+
+  for name in ann bob alice lab scagent; do
+    id=$((id + 1))
+    echo "$name:x:$id:$id::/home/$name:/bin/sh" >>"$work/passwd"
+    echo "$name:x:$id:" >>"$work/group"
+  done
+
+  as_stranger go run . secret new
+  as_stranger go run . secret new -secret-file "$config/lab-secret"
+  variables+=(
+    SCAGENT=/usr/local/bin/scagent SCAGENT_ADDR="$work/home/agent.sock" SCAGENT_CLUSTER=lab SCAGENT_LOG_LEVEL=debug
+    SCAGENT_SECRET_FILE="$config/lab-secret" XDG_CONFIG_HOME="$config" XDG_CACHE_HOME="$work/home/cache"
+    VIRTUAL_ENV="$work/home/venv" NO_COLOR=1 TZ=Asia/Kathmandu LANG=de_DE.UTF-8
+  )
 }
 
 # start_other_users keeps starting processes of another user, as the tests of other packages do now and then.

@@ -29,7 +29,7 @@ func TestEnvPatternPassesMatchingVariables(t *testing.T) {
 		"-env OX_*":                      {"OX_LOG": "a=b", "OX_TRACE": "1"},
 		"-env OX_?OG -env OX_[S-U]*":     {"OX_LOG": "a=b", "OX_TRACE": "1"},
 		"-env OX_NONE_*":                 nil,
-		"-env SCAG*":                     nil,
+		"-env SCAGENT_O*":                nil,
 		"-env OX_LOG=2 -env OX_*":        {"OX_LOG": "2", "OX_TRACE": "1"},
 		"-env OX_* -env OX_LOG=2":        {"OX_LOG": "2", "OX_TRACE": "1"},
 		"-env OX_* -secret-env OX_TRACE": {"OX_LOG": "a=b"},

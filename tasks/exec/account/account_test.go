@@ -15,11 +15,11 @@ func directory(t *testing.T) {
 	dir := t.TempDir()
 	for name, script := range map[string]string{
 		"getent": `case "$1 $2" in
-"passwd ann"|"passwd 70001") echo "ann:*:70001:70002:Ann:/home/ann:/bin/sh" ;;
-"group lab") echo "lab:*:70002:ann" ;;
+"passwd directory-user"|"passwd 1970000001") echo "directory-user:*:1970000001:1970000002:User:/home/directory-user:/bin/sh" ;;
+"group directory-group") echo "directory-group:*:1970000002:directory-user" ;;
 *) exit 2 ;;
 esac`,
-		"id": `test "$*" = "-G -- ann" && echo "70002 70003"`,
+		"id": `test "$*" = "-G -- directory-user" && echo "1970000002 1970000003"`,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
 			t.Fatal(err)
@@ -36,23 +36,23 @@ esac`,
 
 func TestDirectoryServiceAccountsAreFound(t *testing.T) {
 	directory(t)
-	for _, name := range []string{"ann", "70001"} {
+	for _, name := range []string{"directory-user", "1970000001"} {
 		u, err := User(name)
-		if err != nil || u.Username != "ann" || u.Uid != "70001" || u.Gid != "70002" || u.HomeDir != "/home/ann" {
+		if err != nil || u.Username != "directory-user" || u.Uid != "1970000001" || u.Gid != "1970000002" || u.HomeDir != "/home/directory-user" {
 			t.Fatalf("User(%s) = %+v, %v", name, u, err)
 		}
-		if ids, err := GroupIDs(u); err != nil || !slices.Contains(ids, 70002) || !slices.Contains(ids, 70003) {
-			t.Errorf("the groups of ann are %v, %v; want 70002 and 70003", ids, err)
+		if ids, err := GroupIDs(u); err != nil || !slices.Contains(ids, 1970000002) || !slices.Contains(ids, 1970000003) {
+			t.Errorf("the groups of directory-user are %v, %v; want 1970000002 and 1970000003", ids, err)
 		}
 	}
-	if g, err := Group("lab"); err != nil || g.Gid != "70002" {
+	if g, err := Group("directory-group"); err != nil || g.Gid != "1970000002" {
 		t.Errorf("Group = %+v, %v", g, err)
 	}
 }
 
 func TestUnknownAccountsAreErrors(t *testing.T) {
 	directory(t)
-	for _, name := range []string{"", "nobody-knows", "-s", "a:b", "4294967296"} {
+	for _, name := range []string{"", "no-such-account", "-s", "a:b", "4294967296"} {
 		if u, err := User(name); err == nil {
 			t.Errorf("User(%q) = %+v; want an error", name, u)
 		}

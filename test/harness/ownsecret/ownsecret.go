@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Use makes the agents of this process and of its children use a new secret instead of the default
 // one. Call it in TestMain, and defer remove. Root's tasks run as nobody, as with a default secret.
 func Use() (remove func()) {
+	suite.IgnoreSettings()
+
 	dir, err := os.MkdirTemp("", "scagent-secret-")
 	if err != nil {
 		panic(err)

@@ -23,6 +23,7 @@ const (
 // Run is m.Run for the TestMain of a package whose tests simulate pools, compare paths, or wait for disks and processes.
 // The flag -parallel and the variable GOGC override its settings.
 func Run(m *testing.M) int {
+	IgnoreSettings()
 	resetSignalsOfChildren()
 	resolveTempDir()
 
