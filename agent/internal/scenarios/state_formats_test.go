@@ -18,7 +18,7 @@ import (
 
 // Each archive has the state directory of an agent that was killed, written by the commit in its
 // name, and the secret of its pool. The node ran one task, and had ended three and queued three
-// more. docs/reference/compatibility.md says which formats changed in between.
+// more.
 func TestOpenStateOfEarlierVersions(t *testing.T) {
 	for _, commit := range []string{"05ffa6b", "7093e92"} {
 		t.Run(commit, func(t *testing.T) { testStored(t, "testdata/state-"+commit+".tar.gz") })
