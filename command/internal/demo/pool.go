@@ -28,7 +28,7 @@ import (
 // pool is a tracker, three workers and a master that run inside this process and talk over real
 // sockets on 127.0.0.1. It has a random cluster name and no multicast, so it never joins a real pool.
 type pool struct {
-	dir     string // contains the socket of the master's API
+	dir     string // contains the master's state and the socket of its API
 	cluster string
 	logger  *log.Logger
 
@@ -71,6 +71,9 @@ func (p *pool) start(ctx context.Context, name string, role membership.Role, dat
 	cfg.Slots = 2
 	cfg.TellsTrust = true
 	cfg.SecretFile = p.secretFile()
+	if role == membership.RoleMaster {
+		cfg.StateDir = filepath.Join(p.dir, "master") // detached lists and retries need a journal
+	}
 	if role == membership.RoleMaster && !p.canUseSocket() {
 		cfg.HTTP = "127.0.0.1:0"
 	}
