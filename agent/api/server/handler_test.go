@@ -518,6 +518,14 @@ func TestDataIsAnyJSON(t *testing.T) {
 	ask(t, h, "PUT", "/v1/data", `"`+strings.Repeat("x", 1<<20)+`"`).refused(413, "data_too_large", "1 MiB")
 }
 
+func TestListsFailUnlessTheAgentRuns(t *testing.T) {
+	ready := false
+	h := server.NewHandler(startingAgent{apitest.New(t, run), &ready}, server.Options{})
+	for _, path := range []string{"/v1/runs", "/v1/tasks"} {
+		ask(t, h, "GET", path, "").refused(503, "starting")
+	}
+}
+
 func TestHealth(t *testing.T) {
 	ready := false
 	h := server.NewHandler(startingAgent{apitest.New(t, run), &ready}, server.Options{})

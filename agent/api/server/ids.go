@@ -39,5 +39,5 @@ func (h *handler) named(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	list, err := h.jobs.Named(r.Context(), q.Get("name"), owner)
-	return answerList(w, list, err)
+	return answerList(w, h.b, list, err)
 }

@@ -19,7 +19,7 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	list, err := h.jobs.List(r.Context(), f)
-	return answerList(w, list, err)
+	return answerList(w, h.b, list, err)
 }
 
 func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
@@ -29,12 +29,17 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	list, err := h.jobs.ListTasks(r.Context(), f)
-	return answerList(w, list, err)
+	return answerList(w, h.b, list, err)
 }
 
 // answerList sends a list if err is nil, and returns err. It sets IncompleteHeader if the keepers'
 // jobs are missing.
-func answerList[T any](w http.ResponseWriter, list jobs.List[T], err error) error {
+func answerList[T any](w http.ResponseWriter, b Backend, list jobs.List[T], err error) error {
+	// The lists of an agent that isn't running are empty, which a client would take for the truth.
+	if err == nil && !b.Ready() {
+		return errNotUp
+	}
+
 	if err == nil && list.Incomplete {
 		w.Header().Set(api.IncompleteHeader, "keepers")
 	}
