@@ -143,7 +143,7 @@ func TestListsFollowTheCommands(t *testing.T) {
 	})
 
 	// The details of each failed run are the same text as in scagent tasks.
-	p.click("nav a", "Tasks")
+	p.click("nav a", "Jobs")
 	failed := 0
 	for line := range strings.Lines(c.run("tasks")) {
 		if cells := regexp.MustCompile(`  +`).Split(strings.TrimSpace(line), -1); strings.Contains(line, "failed") {

@@ -17,7 +17,7 @@ func TestJobIsOneThroughItsRetries(t *testing.T) {
 	}{
 		{"map", checkRetriedMap},
 		{"one task", checkRetriedTask},
-		{"mistake", checkCorrectedMistake},
+		{"other jobs", checkFailureOutlastsOtherJobs},
 		{"search", checkFoundSearch},
 		{"large", checkLargeRetriedJob},
 	} {
@@ -105,13 +105,19 @@ func checkRetriedTask(c *cluster, p *tab) {
 	p.shoot("task")
 }
 
-func checkCorrectedMistake(c *cluster, p *tab) {
-	c.fail("submit", "-shell", "ehco typo")
-	p.sees("#wrong", "ehco")
+func checkFailureOutlastsOtherJobs(c *cluster, p *tab) {
+	id := c.run("map", "-detach", "-name", "nightly", "-shell", "[ {} = a ]", ":::", "a", "b")
+	c.fail("wait", id)
+	c.fail("map", "-shell", "ehco {}", ":::", "a", "b")
 
-	c.run("submit", "-shell", "echo corrected")
-	p.sees("#lately", "ehco")
-	p.lacks("#wrong", "ehco")
+	c.run("submit", "-name", "nightly", "true")
+	c.run("submit", "echo", "unrelated")
+	p.sees("#lately", "unrelated")
+	p.sees("#wrong", "ehco")
+	p.sees("#wrong", "nightly")
+
+	c.run("forget", id)
+	p.lacks("#wrong", "nightly")
 }
 
 func checkFoundSearch(c *cluster, p *tab) {

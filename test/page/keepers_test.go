@@ -11,7 +11,7 @@ func TestPageFollowsKeepersAndTheirJobs(t *testing.T) {
 	p := c.open()
 	c.run("keep", "w1")
 	p.sees("#keepers", "w1 leader, up to date")
-	p.click("nav a", "Tasks")
+	p.click("nav a", "Jobs")
 	id := c.run("submit", "-detach", "-on", "w2", "--", "sleep", "60")
 	p.sees(".runs .row", "running on w2")
 	p.click(".runs .row", "sleep 60")

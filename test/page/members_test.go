@@ -34,3 +34,17 @@ func TestHostsShowGPUsInUse(t *testing.T) {
 	p.must(p.b.Look(1280, 660, "light"))
 	p.sees(".members .data", "0/2 GPUs busy")
 }
+
+func TestHostsAreFoundAsTheirRowsShowThem(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-data", `{"disk":"ssd"}`, "-bind", c.join, "-http", c.http)
+	c.start("w1", "-data", `{"disk":"nvme"}`, "-bind", "127.0.0.1:0", "-join", c.join)
+
+	p := c.open()
+	p.must(p.b.Look(1600, 660, "light"))
+	p.sees(".members .data", "disk=nvme")
+	p.sees(".members .row .load", " on ")
+	p.write("#where", "disk=ssd")
+	p.sees("#explanation", "1 host with “disk=ssd”")
+	p.lacks(".members .row", "w1")
+}

@@ -34,7 +34,7 @@ func TestPage(t *testing.T) {
 
 	// A task runs again as it was, also if the page shows only the beginning of its command.
 	c.run("submit", "-env", "WORD=whole", "--", "sh", "-c", "echo $WORD #"+strings.Repeat("x", 300))
-	p.click("nav a", "Tasks")
+	p.click("nav a", "Jobs")
 	p.click(".runs .row", "echo $WORD")
 	p.click(".one button", "Run again…")
 	p.sees(".ask", "The task will run again")
@@ -47,11 +47,23 @@ func TestPage(t *testing.T) {
 	p.sees(".one h2", ": x")
 	p.sees(".one button", "Run again…")
 	p.expectErrors("status of 409") // the answer to the question whether it can run again
-	live := c.command("submit", "-stdin", "wc")
-	live.Stdin = bytes.NewReader(make([]byte, 4<<20))
-	p.must(live.Run())
-	p.click(".runs .row", "wc")
-	p.sees(".one .note", "Can’t run again: ")
+	live := func(name, command string) error {
+		cmd := c.command("submit", "-name", name, "-stdin", "-shell", command)
+		cmd.Stdin = bytes.NewReader(make([]byte, 4<<20))
+		return cmd.Run()
+	}
+	p.must(live("counted", "wc"))
+	p.click(".runs .row", "counted")
+	p.sees(".one dd", "done")
+	p.text("new Promise((resolve) => setTimeout(resolve, 500))") // for the answer, which changes nothing
+	if p.text("Boolean("+Find(".one .note", "retry")+")") != "false" {
+		t.Error("a job that has succeeded has a note about retries")
+	}
+	if live("miscounted", "wc; exit 1") == nil {
+		t.Fatal("the job has succeeded")
+	}
+	p.click(".runs .row", "miscounted")
+	p.sees(".one .note", "Can't retry a job whose standard input")
 	p.lacks(".one button", "Run again…")
 
 	// A command on every worker: its output appears while it runs.

@@ -163,7 +163,7 @@ func TestALargePool(t *testing.T) {
 	t.Logf("an event is shown after %.0f ms on median, %.0f at most", late[10], late[19])
 
 	began := time.Now()
-	p.click("nav a", "Tasks")
+	p.click("nav a", "Jobs")
 	p.sees(".tasks .row", "part-99999")
 	t.Logf("the last of %d tasks are there after %s", manyTasks, time.Since(began).Round(time.Millisecond))
 	p.click(".runs .row", "resize")

@@ -31,10 +31,20 @@ async function cancel(r) {
 
 const notDone = (r) => r.count - r.done || r.count;
 
-export const retryButton = (r) => el('button.act', { onclick: () => retry(r).catch((e) => ask('Can’t run again', e.message)) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
+export const retryButton = (r) => el('button.act', { onclick: () => retryOnce(r) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
 
 // whyNoRetry returns why a run or a task can't be retried, or '' if it can.
-export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? `Can’t run again: ${e.message}` : ''));
+export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? e.message.replace(/^./, (c) => c.toUpperCase()) : ''));
+
+let retrying = false;
+
+// retryOnce ignores further clicks, such as the second of a double click, until the retry is settled.
+async function retryOnce(r) {
+	if (retrying) return;
+	retrying = true;
+	await retry(r).catch((e) => ask('Can’t run again', e.message));
+	retrying = false;
+}
 
 // retry submits a task again, or the tasks of a job that are not done. If all are done, they run as a new job.
 async function retry(r) {

@@ -1,21 +1,35 @@
-// Requests to the agent. The token is only kept in this tab's storage and sent in the Authorization header. With job=1
+// Requests to the agent. The token is only kept in each tab's storage and sent in the Authorization header. With job=1
 // in a query, a job's original ids also cover its retries, and each task has its newest result. Paths are relative,
 // because another program can serve the page below a prefix, and without a token.
 
-import { lines } from './format.js';
+import { sleep } from './dom.js';
+import { lines, parse } from './format.js';
 
 const stored = `token ${location.pathname}`;
 let token = sessionStorage.getItem(stored) ?? '';
 
-// signIn exchanges the code in the URL for the token, and removes the code from the URL.
+// The page's tabs pass the token to each other, so that it needs no storage that outlives them. An empty message asks
+// for it. A tab checks its token before it answers, or two tabs could pass an old one back and forth.
+const tabs = new BroadcastChannel(stored);
+const offerToken = () => token && get('v1/info').then(() => tabs.postMessage(token), () => {});
+tabs.onmessage = ({ data }) => data || offerToken();
+
+// borrowToken waits until another tab is signed in, and stores its token for the next load of the page.
+export function borrowToken() {
+	tabs.postMessage('');
+	return new Promise((resolve) => tabs.addEventListener('message', ({ data }) => data && resolve(sessionStorage.setItem(stored, data))));
+}
+
+// signIn exchanges the code in the URL for the token, and removes the code from the URL. If the agent rejects the
+// code, the tab keeps the token that it had.
 export async function signIn() {
 	const code = new URLSearchParams(location.hash.slice(1)).get('code');
 	if (!code) return;
 	history.replaceState(null, '', location.href.split('#')[0] + (sessionStorage.getItem('wanted') ?? ''));
 	sessionStorage.removeItem('wanted');
-	signOut();
 	token = (await call('POST', 'v1/token', { code })).token;
 	sessionStorage.setItem(stored, token);
+	offerToken();
 }
 
 export function signOut() {
@@ -24,16 +38,21 @@ export function signOut() {
 }
 
 // request sends a request and returns the response. An error status throws an error with status and code.
+// A GET that the network drops is sent once more.
 export async function request(method, path, body, signal, headers = {}) {
 	if (token) headers.Authorization = `Bearer ${token}`;
 	if (body !== undefined) headers['Content-Type'] = 'application/json';
-	const r = await fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
+	const send = () => fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
+	const r = await send().catch((e) => (method === 'GET' && !signal?.aborted ? sleep(200).then(send) : Promise.reject(e)));
 	if (r.ok) return r;
 	const e = (await r.json().catch(() => null))?.error; // a body that isn't JSON isn't from an agent
 	throw Object.assign(new Error(lines(e?.message) ?? `HTTP status ${r.status}`), { status: r.status, code: e?.code });
 }
 
-export const call = async (method, path, body, signal) => (await request(method, path, body, signal)).json();
+// mayPass reports whether a request that failed with e is worth repeating.
+export const mayPass = (e) => !e.status || e.status >= 500;
+
+export const call = async (method, path, body, signal) => parse(await (await request(method, path, body, signal)).text());
 
 // get fetches JSON, and fails after timeout milliseconds.
 export function get(path, signal, timeout = 20000) {
@@ -72,7 +91,7 @@ async function* objects(answer) {
 			const rows = decoder.decode(value, { stream: true }).split('\n');
 			rows[0] = rest + rows[0];
 			rest = rows.pop();
-			if (rows.length) yield rows.filter((l) => l[0] === '{' || l.startsWith('data: ')).map((l) => JSON.parse(l.slice(l.indexOf('{'))));
+			if (rows.length) yield rows.filter((l) => l[0] === '{' || l.startsWith('data: ')).map((l) => parse(l.slice(l.indexOf('{'))));
 		}
 	} finally {
 		reader.cancel().catch(() => {});

@@ -71,10 +71,11 @@ export function dialog(kind, ...children) {
 
 export const closeButton = () => el('button', { key: 'close', type: 'button', onclick: (e) => e.target.closest('dialog').close() }, 'Close');
 
-// ask shows a dialog, and resolves to true if the user confirms. yes is that button's label.
+// ask shows a dialog, and resolves to true if the user confirms. yes is that button's label. With danger, the
+// focus starts on Close, so that Enter destroys nothing.
 export function ask(title, text, yes, danger) {
 	const d = dialog('ask', el('h2', title), el('p', text), el('div.buttons', closeButton(),
-		yes && el(danger ? 'button.danger' : 'button.main', { autofocus: true, onclick: () => d.close('yes') }, yes)));
+		yes && el(danger ? 'button.danger' : 'button.main', { autofocus: !danger, onclick: () => d.close('yes') }, yes)));
 	return new Promise((resolve) => d.addEventListener('close', () => resolve(d.returnValue === 'yes')));
 }
 

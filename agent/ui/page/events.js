@@ -1,7 +1,7 @@
 // The Events view: user events, and changes to members and tasks.
 
 import { byId, closeButton, dialog, el, fill } from './dom.js';
-import { clock, count, json, plural } from './format.js';
+import { clock, count, json, plural, stringify } from './format.js';
 import { List } from './list.js';
 import { fields, searchField } from './parts.js';
 import { earlier, events, members, now, on, taskEvents, taskLabel } from './store.js';
@@ -28,7 +28,7 @@ export const show = () => draw();
 // pattern converts a pattern such as build.* to a regular expression, see package bus. It returns null
 // for any other text.
 function pattern(text) {
-	if (!/^(\*|[\w-]+)(\.(\*|[\w-]+))*(\.\*\*)?$/.test(text) || !text.includes('*')) return null;
+	if (!/^((\*|[\w-]+)\.)*(\*\*?|[\w-]+)$/.test(text) || !text.includes('*')) return null;
 	return new RegExp(`^${text.split('.').map((p) => (p === '**' ? '.+' : p === '*' ? '[^.]+' : p)).join('\\.')}$`);
 }
 
@@ -41,7 +41,7 @@ function draw() {
 	const all = (kinds.tasks ? [...events, ...taskEvents].sort((a, b) => a.seq - b.seq) : events).filter((e) => (kinds[kindOf(e)] || e.event === 'missed')
 		&& (!text || (match ? match.test(e.event) : `${e.event} ${e.from ?? ''} ${about(e)}`.toLowerCase().includes(text))));
 	list.set(all.reverse());
-	fill(note, all.length ? plural(all.length, 'event') : 'Nothing yet. Events appear here as they happen.', ' ',
+	fill(note, all.length ? plural(all.length, 'event') : text ? 'No event matches.' : 'Nothing yet. Events appear here as they happen.', ' ',
 		!kinds.tasks && taskEvents.length > 0 && el('button.link', { onclick: () => byId('task-events').click() }, `Also show task events (${count(taskEvents.length)})`));
 }
 
@@ -64,5 +64,5 @@ const render = (e) => [
 
 function openEvent(e) {
 	dialog('event', el('h2', e.event), fields([['Time', clock(e.time)], ['From', e.from]]),
-		el('pre', e.task ? about(e) : JSON.stringify(e.data ?? e.member ?? null, null, 2)), el('div.buttons', closeButton()));
+		el('pre', e.task ? about(e) : stringify(e.data ?? e.member ?? null, 2)), el('div.buttons', closeButton()));
 }

@@ -2,7 +2,7 @@
 
 import { call, get } from './api.js';
 import { ask, el, say } from './dom.js';
-import { bytes, clock, count, plural, seconds, took } from './format.js';
+import { bytes, count, plural, seconds, took } from './format.js';
 import { changed, now } from './store.js';
 
 const maxTasks = 8;

@@ -7,10 +7,9 @@ import { byName, clock, count, lines } from './format.js';
 import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
-import { causes, hasProblems, health, isOnTime, label, takesTasks, waitText } from './rules.js';
+import { causes, hasProblems, health, isOnTime, takesTasks, waitText } from './rules.js';
 import { changed, members, now, runs } from './store.js';
 
-const minute = 60e3;
 const day = 86400e3;
 const shown = { ill: 3, failed: 3, open: 4, ended: 4 }; // how many items each list has at most
 const answers = new Map(); // by run: { version, groups }
@@ -61,22 +60,15 @@ function fullPool() {
 	return isFull && el('p', { key: 'full' }, 'All slots are busy. ', el('a', { href: '#/queue' }, 'See who is using them'));
 }
 
-// needsAttention reports whether a run's failures still matter. They don't once the same job has run again, or if an
-// unnamed job failed at once and a later job of its owner succeeded.
-function needsAttention(r, all) {
-	if (!hasProblems(r) || !r.finished_at) return hasProblems(r);
-
-	const end = Date.parse(r.finished_at);
-	const isMistake = !r.name && end - Date.parse(r.queued_at) < minute;
-	const settles = (later) => label(later) === label(r) || isMistake && later.finished_at && later.done === later.count;
-	return Date.now() - end < day && !all.some((o) => o.owner === r.owner && Date.parse(o.queued_at) > end && settles(o));
-}
+// needsAttention reports whether a job has failures that no retry has mended, and is open or ended within a day.
+// Other jobs don't count, as even one with the same name or command may have other inputs.
+const needsAttention = (r) => hasProblems(r) && (!r.finished_at || Date.now() - Date.parse(r.finished_at) < day);
 
 export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);
 	ill.sort((a, b) => byName(a.level, b.level) || byName(a.name, b.name));
 	const all = runs ? [...runs.values()] : [];
-	const failed = all.filter((r) => needsAttention(r, all));
+	const failed = all.filter(needsAttention);
 	const open = all.filter((r) => !r.finished_at);
 	const ended = all.filter((r) => r.finished_at && !failed.includes(r)).sort((a, b) => (a.finished_at < b.finished_at ? 1 : -1));
 	const problem = now.keepers?.problem;

@@ -1,6 +1,6 @@
 // The entry point. It signs in, switches views, and shows when the agent is unreachable.
 
-import { signIn } from './api.js';
+import { borrowToken, signIn } from './api.js';
 import { byId, fill, say, visible } from './dom.js';
 import { plural } from './format.js';
 import * as pool from './pool.js';
@@ -26,7 +26,7 @@ async function show(place) {
 	const view = await views[name]?.();
 	for (const s of document.querySelectorAll('main > section')) s.hidden = s.id !== name;
 	for (const a of document.querySelectorAll('nav a')) a.ariaCurrent = a.dataset.view === name ? 'page' : null;
-	setTitle({ pool: 'Pool', tasks: 'Tasks', queue: 'Queue', events: 'Events' }[name] ?? 'Page not found');
+	setTitle({ pool: 'Pool', tasks: 'Jobs', queue: 'Queue', events: 'Events' }[name] ?? 'Page not found');
 	if (view && !made[name]) view.make(byId(name));
 	if (view) made[name] = view;
 	for (const other of Object.values(made)) if (other !== view) other.hide?.();
@@ -36,7 +36,11 @@ async function show(place) {
 // navigate shows the view of the address. The focus stays if its element is still visible. Otherwise it
 // returns to where it was in that view, or goes to the heading.
 async function navigate() {
-	if (location.hash.startsWith('#code=')) return location.reload();
+	if (location.hash.startsWith('#code=')) {
+		sessionStorage.setItem('wanted', address ?? '');
+		return location.reload();
+	}
+
 	const first = address === undefined;
 	const mine = location.hash || '#/';
 	focused.set(address, document.activeElement);
@@ -49,7 +53,7 @@ async function navigate() {
 	if (!first && !usable(document.activeElement)) [focused.get(mine), ...document.querySelectorAll('main h2[tabindex]'), byId('view')].find(usable).focus();
 }
 
-function locked(why = '') {
+function locked(why) {
 	sessionStorage.setItem('wanted', location.hash); // return here after the next sign-in
 	fill(byId('why'), why);
 	byId('link').hidden = true;
@@ -77,18 +81,22 @@ function named() {
 async function main() {
 	byId('skip').onclick = () => byId('view').focus();
 	byId('submit').onclick = () => openSubmit();
-	addEventListener('hashchange', navigate);
-	try {
-		await signIn();
-	} catch (e) {
-		return locked(e.message);
-	}
+	addEventListener('hashchange', () => {
+		for (const d of document.querySelectorAll('dialog')) d.close();
+		navigate();
+	});
+
+	const why = await signIn().catch((e) => e.message);
 	store.on('link', linked);
 	store.on('members', named);
+	store.on('second', () => unresolved && navigate());
 	const rejected = store.start();
 	navigate();
 	await rejected;
-	locked();
+
+	setTimeout(() => locked(why), 300); // another tab usually answers sooner
+	await borrowToken();
+	location.reload();
 }
 
 main();

@@ -2,7 +2,7 @@
 
 import { get, request } from './api.js';
 import { ask, closeButton, dialog, el, fill, say, sleep } from './dom.js';
-import { bytes, count, lines, plural, seconds, took } from './format.js';
+import { bytes, count, lines, plural, seconds, stringify, took } from './format.js';
 import { fields, runLink, taskWord } from './parts.js';
 import { hostAddress, taskAddress } from './route.js';
 import { isWorker, loadText, takesTasks, withTasks } from './rules.js';
@@ -40,7 +40,7 @@ function about(member, queued) {
 		el('details', { key: 'more' }, el('summary', 'Address, data and facts'), fields([
 			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
 			['Connection', m.closed && (m.relay ? `via ${m.relay}` : 'outgoing only')], ['Version', m.version], ['ID', m.id],
-		]), el('pre', JSON.stringify({ data: m.data, resources: m.resources, facts: f }, null, 2))),
+		]), el('pre', stringify({ data: m.data, resources: m.resources, facts: f }, 2))),
 		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), closeButton(),
 			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(!now.info.available) }, now.info.available ? 'Make unavailable…' : 'Make available…'),
 			takesTasks(m) && el('button.main', { key: 'run', onclick: () => openSubmit([m]) }, 'Run here…')),

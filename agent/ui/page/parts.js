@@ -7,7 +7,12 @@ import { failedRuns, failures, isOpen, label, retries, runLevel, runState, secon
 import { stopping } from './store.js';
 
 export const taskWord = (t) => (isOpen(t) && (t.stopping || stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.phase ?? t.state);
-const runWord = (r) => (!r.finished_at && (r.stopping || stopping.has(r.run) || stopping.has(r.task?.id)) ? 'stopping' : runState(r));
+
+function runWord(r) {
+	if (r.finished_at) return runState(r);
+	if (r.stopping || stopping.has(r.run) || stopping.has(r.task?.id)) return 'stopping';
+	return r.held && (r.queued || r.growing) ? 'held' : runState(r);
+}
 
 export const runLink = (r) => el('a.line', { href: runAddress(r.run), title: r.command }, label(r));
 

@@ -45,7 +45,7 @@ function draw() {
 	drawFigures(all);
 	const hosts = all.filter((m) => chosen.has(m.id));
 	fill(action, hosts.length > 0 && el('button.main', { id: 'run-on', onclick: () => openSubmit(hosts) }, hosts.length > 1 ? `Run on ${hosts.length} hosts…` : 'Run on this host…'));
-	if (word) all = all.filter((m) => [m.name, m.addr, m.status, m.note, m.id, ...m.roles, JSON.stringify(m.data)].join('\n').toLowerCase().includes(word));
+	if (word) all = all.filter((m) => [m.name, m.addr, m.status, m.note, m.id, dataText(m)].join('\n').toLowerCase().includes(word));
 	if (found) for (const m of all) Object.assign(m, { match: found.get(m.id)?.takes ?? false, why: found.get(m.id)?.why ?? m.note });
 	all.sort((a, b) => (a.match === false) - (b.match === false) || a.rank - b.rank || (b.level === 'bad') - (a.level === 'bad') || byName(a.name, b.name));
 	list.box.classList.toggle('asked', found !== null);
@@ -86,20 +86,25 @@ function memory(m) {
 		progress({ running: percent, free: 100 - percent }));
 }
 
-function render(m) {
-	const { load, cpus } = m.facts ?? {};
+// dataText lists a member's roles, data and resources.
+function dataText(m) {
 	const resources = Object.entries(m.resources ?? {}).filter(([name]) => name !== 'memory' && !name.startsWith('-'))
 		.map(([name, n]) => name === 'gpu' && m.busy_gpus >= 0 ? `${m.busy_gpus}/${n} GPUs busy` : `${name}=${n}`);
+	return [m.roles.join(', '), json(m.data), ...resources].filter(Boolean).join(' · ');
+}
+
+function render(m) {
+	const { load, cpus } = m.facts ?? {};
 	const text = (kind, t) => el(`span.${kind}`, { title: t }, t);
 	return [
 		el('label.pick', (takesTasks(m) || chosen.has(m.id)) && el('input', { type: 'checkbox', tabIndex: -1, checked: chosen.has(m.id), 'aria-label': m.name, onclick: () => toggle(m) })),
 		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 2 ? 'queued' : 'done')}`), el('b', m.name), m.self && el('small', 'this host')),
 		m.match === undefined ? text(`why.${m.level || 'note'}`, m.note) : text(m.match ? 'why.good' : 'why.note', `${m.match ? '✓' : '–'} ${m.why}`),
 		el('span.slots', isWorker(m) && m.status === 'alive' && [progress({ running: m.busy, free: m.slots - m.busy }), el('small', `${m.busy}/${m.slots}`)]),
-		text('load', load >= 0 && m.status === 'alive' ? `${loadText(load)} / ${cpus} CPU` : ''),
+		text('load', load >= 0 && m.status === 'alive' ? `${loadText(load)} on ${plural(cpus, 'CPU')}` : ''),
 		memory(m),
 		text('work', work(m)),
-		text('data', [m.roles.join(', '), json(m.data), ...resources].filter(Boolean).join(' · ')),
+		text('data', dataText(m)),
 	];
 }
 
@@ -108,12 +113,12 @@ function explain(text, bad = false) {
 	fill(explanation, text);
 }
 
-// typed handles a change of the search text. The page itself searches for a single word. Any other text
-// is a query, which the agent evaluates.
+// typed handles a change of the search text. The page itself searches for a single word, or for key=value as
+// in a host's row. Any other text is a query, which the agent evaluates.
 function typed() {
 	const text = search.value.trim();
 	word = '';
-	if (!/^[\p{L}\p{N}_:-]*(\.\p{N}+)*$/u.test(text)) return query();
+	if (!/^[\p{L}\p{N}_:-]*(\.\p{N}+)*(=[^\s="']*)?$/u.test(text)) return query();
 	word = text.toLowerCase();
 	found = null;
 	explain();

@@ -43,6 +43,7 @@ export const poolJobsPause = (members) => Math.max(10000, 100 * members);
 
 export const ended = (r) => r.count - r.queued - r.running;
 export const failures = (r) => r.failed + r.lost;
+export const ran = (r) => r.done + failures(r); // cancelled tasks say nothing about a run's pace
 export const hasProblems = (r) => failures(r) > 0 && !r.found; // a search may succeed in spite of failures
 export const retries = (r) => r?.retries?.length ?? 0;
 export const label = (r) => r.name || r.command || '(no tasks yet)';
@@ -87,8 +88,7 @@ export function activeSeconds(r) {
 
 // secondsLeft estimates a run's remaining time, or returns 0 if it can't.
 export function secondsLeft(r) {
-	const ran = r.done + failures(r);
-	return ran && !r.growing ? activeSeconds(r) / ran * (r.queued + r.running) : 0;
+	return ran(r) && !r.growing ? activeSeconds(r) / ran(r) * (r.queued + r.running) : 0;
 }
 
 // isSlow reports whether a task took far longer than its run's median (both in ms).
@@ -125,12 +125,12 @@ export function details(t) {
 	return hasFailed(t) ? cause(t) : lines(t.waits) ?? '';
 }
 
-// causes groups failures whose causes differ only in numbers, the most frequent first.
+// causes groups failures whose causes differ only in numbers other than the exit status, the most frequent first.
 export function causes(list) {
 	const groups = new Map();
 	for (const t of list.filter(hasFailed)) {
 		const parts = cause(t).split(/(\d+)/);
-		const key = parts.map((p, i) => (i % 2 ? '0' : p)).join('');
+		const key = [t.exit_code, t.signal, ...parts.map((p, i) => (i % 2 ? '0' : p))].join();
 		const g = groups.get(key) ?? { parts, tasks: [] };
 		g.tasks.push(t);
 		g.parts = g.parts.map((p, i) => (p === parts[i] ? p : '…'));

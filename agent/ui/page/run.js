@@ -1,7 +1,7 @@
 // The details of one job, or of all recent tasks: progress, causes of failures, files, timeline and tasks.
 
 import { cancelButton, retryButton, whyNoRetry } from './actions.js';
-import { get, tasksOf } from './api.js';
+import { get, mayPass, tasksOf } from './api.js';
 import { changeButtons, settings } from './change.js';
 import { el, fill, say, throttle } from './dom.js';
 import { count, plural, shortID } from './format.js';
@@ -9,8 +9,8 @@ import { Files } from './files.js';
 import { progress, runWords, timeLeft } from './parts.js';
 import { Report } from './report.js';
 import { go, runAddress, setTitle, taskAddress } from './route.js';
-import { activeSeconds, causes, ended, failures, isOnTime, label, retries, runState, totals, waitText } from './rules.js';
-import { mayBeRetried, now, on, rounds, running } from './store.js';
+import { activeSeconds, causes, ended, failures, isOnTime, label, ran, retries, runState, totals, waitText } from './rules.js';
+import { mayBeRetried, now, on, rounds, running, runs } from './store.js';
 import { TaskView } from './task.js';
 import { hear, inJob, learn, TaskTable } from './tasks.js';
 import { Timeline } from './timeline.js';
@@ -32,6 +32,7 @@ export class Detail {
 		this.refresh = throttle(() => this.read(), 1000);
 		on('task', (t) => this.took(inJob(t)));
 		for (const what of ['runs', 'second']) on(what, () => this.draw());
+		on('second', () => this.incomplete && this.refresh());
 		on('fresh', () => { this.stale = true; this.refresh(); });
 		on('retried', () => { this.stale ||= !this.run; this.refresh(); });
 		on('runs', () => this.isFinal() || this.refresh());
@@ -80,6 +81,7 @@ export class Detail {
 	async read() {
 		if (!this.visible() || !now.info) return;
 		const { run, known } = this;
+		this.incomplete = false;
 		try {
 			const lists = await Promise.all((run ? [`v1/runs/${run}?job=1`] : ['v1/tasks?job=1&newest=1&limit=1000', 'v1/tasks?job=1&state=running&limit=200']).map((path) => get(path)));
 			if (known !== this.known) return;
@@ -92,6 +94,7 @@ export class Detail {
 			else this.tasks.summary(null);
 		} catch (e) {
 			this.error = e.code && e.message; // without a code, the agent is unreachable, which the page shows elsewhere
+			this.incomplete = mayPass(e);
 		}
 		this.draw();
 	}
@@ -174,7 +177,7 @@ export class Detail {
 			el('div.title', el('a.back', { href: '#/tasks' }, '← Jobs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
 				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && [changeButtons(r), cancelButton(r)])),
 			this.error && el('p.bad', this.error), r && this.facts(r),
-			!this.run && !list.length && el('p.note', 'No tasks yet. Start one with “Run…”, or with scagent submit or map on this host.'));
+			!this.run && !list.length && runs?.size === 0 && el('p.note', 'No tasks yet. Start one with “Run…”, or with scagent submit or map on this host.'));
 		this.drawCauses(searching ? list.filter((t) => this.tasks.matches(t)) : list, searching);
 		this.find.hidden = this.tasktable.hidden = !list.length && !r?.count && !searching;
 		this.reported.show(this.run, r);
@@ -187,10 +190,10 @@ export class Detail {
 
 	facts(r) {
 		const active = activeSeconds(r);
-		const rate = active > 0 && ended(r) > 2 ? ended(r) / active : 0;
+		const rate = active > 0 && ran(r) > 2 ? ran(r) / active : 0;
 		return [
 			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `job ${shortID(r.retry_of)}`), '.'),
-			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
+			runState(r) !== 'done' && this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} per second` : ` · ${Math.round(rate * 60)} per minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
 			settings(r) && el('p.note', `Settings: ${settings(r)}`),
 			r.waits && el(r.running || isOnTime(r) ? 'p.note' : 'p.warn', waitText(r)),
@@ -202,7 +205,7 @@ export class Detail {
 		const more = this.summary && !searching ? failures(this.summary) - groups.reduce((n, g) => n + g.tasks.length, 0) : 0;
 		this.causes.hidden = !groups.length;
 		fill(this.causes, el('h3', 'Why tasks failed'), el('ul', groups.slice(0, 10).map((g) => el('li',
-			el('b.bad', `${count(g.tasks.length)} ×`), el('span.mono', { title: g.text }, g.text), el('small', g.where),
+			el('b.bad', `${count(g.tasks.length)} ×`), el('span.mono', { title: g.text }, g.text), el('small', g.where, g.tasks[0].input && ` · ${g.tasks.length > 1 ? 'inputs' : 'input'}:`),
 			g.tasks.sort((a, b) => a.index - b.index).slice(0, 5).map((t) => el('a.line', { key: t.id, href: taskAddress(t) }, t.input || `task ${count(t.index + 1)}`)),
 			g.tasks.length > 5 && el('small', '…')))),
 		groups.length > 10 && el('p.note', `and ${plural(groups.length - 10, 'other cause')}`), more > 0 && el('p.note', `and ${plural(more, 'more failure')} not listed here`));

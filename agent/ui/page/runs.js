@@ -1,4 +1,4 @@
-// The Tasks view: the list of jobs, beside the details of one job or of all recent tasks.
+// The Jobs view: the list of jobs, beside the details of one job or of all recent tasks.
 
 import { el } from './dom.js';
 import { plural } from './format.js';
@@ -40,5 +40,5 @@ function draw() {
 function render(r) {
 	if (r.run) return [el('span.mono', { title: r.command }, label(r)), el('small', progress(r), runWords(r), shared && r.owner && ` · ${r.owner}`)];
 	const open = list.items.filter((x) => x.run && !x.finished_at).length;
-	return [el('b', 'All tasks and search'), el('small', runs?.size ? `${plural(runs.size, 'recent job')}, ${open} not finished` : 'no jobs from this host yet')];
+	return [el('b', 'All tasks and search'), el('small', runs?.size ? `${plural(runs.size, 'recent job')}, ${open} not finished` : runs ? 'no jobs from this host yet' : 'Loading…')];
 }

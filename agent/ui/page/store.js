@@ -155,11 +155,15 @@ export const noteChange = () => readRuns();
 // mayBeRetried reports whether the job of a run may have more than n retries by now.
 export const mayBeRetried = (run, n) => !jobOf(run) || retries(jobOf(run)) > n;
 
-// tick updates times. The reason why a run waits can change without an event, so tick also reads the runs.
+let ticks = 0;
+
+// tick updates times. It also reads the runs, as no event says that a run waits for another reason or was removed.
 function tick() {
 	if (document.hidden || now.link !== 'up') return;
 	changed('second');
-	if (Math.floor(Date.now() / 1000) % 5 === 0 && [...runs?.values() ?? []].some((r) => !r.finished_at)) readRuns();
+	ticks++;
+	if (ticks % 60 === 0) lookedBack = false;
+	if (ticks % 5 === 0 && (!runs || [...runs.values()].some((r) => !r.finished_at || hasProblems(r)))) readRuns();
 }
 
 // readTasks reads the running tasks and the runs.

@@ -1,11 +1,11 @@
 // The details of one task: command, state, attempts, files and output.
 
 import { asRun, cancelButton, retryButton, whyNoRetry } from './actions.js';
-import { decode, get, stream } from './api.js';
+import { decode, get, mayPass, stream } from './api.js';
 import { changeButtons, settings } from './change.js';
 import { el, fill, say, sleep } from './dom.js';
 import { Files } from './files.js';
-import { bytes, clock, lines, plural, seconds, shortID, took } from './format.js';
+import { bytes, clock, lines, plural, seconds, shortID, stringify, took } from './format.js';
 import { Output } from './output.js';
 import { fields, taskWord, timeLimit } from './parts.js';
 import { Report } from './report.js';
@@ -25,6 +25,7 @@ export class TaskView {
 		this.out = new Output(output);
 		on('task', (t) => [this.id, this.task?.retry].includes(t.id) && this.load());
 		on('runs', () => this.id && !this.isFinal() && this.load());
+		on('second', () => this.incomplete && this.id && this.load());
 		on('retried', () => this.id && this.load());
 		for (const what of ['runs', 'second']) on(what, () => this.id && this.draw());
 		document.addEventListener('visibilitychange', () => this.id && !this.whole && this.follow()); // a task waits for slow readers, so a hidden page stops reading
@@ -56,6 +57,7 @@ export class TaskView {
 	async load() {
 		const { id } = this;
 		const jobRetries = retries(jobOf(this.task?.run));
+		this.incomplete = false;
 		try {
 			const t = await get(`v1/tasks/${id}?job=1`);
 			const all = t.retry ? (await get(`v1/runs/${id}?job=1`)).retries : [];
@@ -63,6 +65,7 @@ export class TaskView {
 			const was = this.task;
 			if (id !== this.id) return;
 			this.jobRetries = jobRetries;
+			this.error = '';
 
 			const newer = was ? retries(t) - retries(was) : 0;
 			if (newer < 0 || newer === 0 && was && !isOpen(was)) return;
@@ -77,7 +80,9 @@ export class TaskView {
 				if (id === this.id) this.whyNot = why;
 			}
 		} catch (e) {
-			if (id === this.id && e.code) this.error = e.message;
+			if (id !== this.id) return;
+			if (e.code) this.error = e.message;
+			this.incomplete = mayPass(e);
 		}
 		if (id === this.id) this.draw();
 	}
@@ -123,7 +128,7 @@ export class TaskView {
 		fill(this.about,
 			el('div.title', el('a.back.always', { href: this.back[0] }, `← ${this.back[1]}`), el('h2.line', { tabIndex: -1, title: t?.command }, title),
 				job && job.count === 1 && changeButtons(job), t && (isOpen(t) ? cancelButton(asRun(t)) : this.whyNot === '' && retryButton(asRun(t)))),
-			this.error && el('p.bad', this.error), this.whyNot && el('p.note', this.whyNot), t && about(t, job));
+			this.error && el('p.bad', this.error), t?.state !== 'done' && this.whyNot && el('p.note', this.whyNot), t && about(t, job));
 	}
 }
 
@@ -140,7 +145,7 @@ function about(t, job) {
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
 			['Usage', usageText(t)],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`, ofLargest]],
-			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', lines(t.notice)],
+			['Result', t.result !== null && el('code', stringify(t.result))], ['Note', lines(t.notice)],
 			['Not found', t.cause?.missing_program ?? t.cause?.not_found], ['Ran without bash', t.cause?.bash_syntax], ['Unfinished', t.cause?.unfinished_file],
 			['Owner', t.owner], ['Cancelled by', t.cancelled_by],
 		]),

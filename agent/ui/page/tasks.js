@@ -2,7 +2,7 @@
 
 import { get } from './api.js';
 import { debounce, el, fill } from './dom.js';
-import { byName, count, plural, seconds, took } from './format.js';
+import { byName, count, plural, seconds, shortID, took } from './format.js';
 import { List } from './list.js';
 import { searchField, taskWord } from './parts.js';
 import { details, failures, hasFailed, isWorker } from './rules.js';
@@ -40,7 +40,7 @@ export class TaskTable {
 		const rows = el('div.tasks');
 		this.redraw = redraw;
 		this.bar = el('div.bar.filters', { role: 'group', 'aria-label': 'Filter by state' });
-		this.search = searchField('find', 'Find a name, input, worker or cause', 'Find tasks', debounce(() => this.filter(), 150));
+		this.search = searchField('find', 'Find a name, ID, input, worker or cause', 'Find tasks', debounce(() => this.filter(), 150));
 		this.hosts = el('select', { id: 'host', 'aria-label': 'Host', onchange: () => this.onHost(this.hosts.value), onfocus: () => this.drawHosts(true) });
 		this.found = el('span.note', { id: 'found', role: 'status' });
 		findBox.append(this.search, this.hosts, this.found);
@@ -83,7 +83,10 @@ export class TaskTable {
 	}
 
 	matches(t) {
-		return (!this.host || t.worker === this.host) && (!this.text || [t.name, t.command, t.input, t.worker, details(t)].join('\n').toLowerCase().includes(this.text));
+		const { host, text } = this;
+		if (host && t.worker !== host) return false;
+		if (text.length >= shortID(t.id).length && [t.id, t.run, t.retry].some((id) => id?.endsWith(text))) return true; // less would match by chance
+		return !text || [t.name, t.command, t.input, t.worker, details(t)].join('\n').toLowerCase().includes(text);
 	}
 
 	// summary stores the run's overview, which for a large run lists only some tasks.

@@ -1,0 +1,42 @@
+package page
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestJobsAreDescribedTruthfully(t *testing.T) {
+	c := startCluster(t)
+	p := c.open()
+
+	// Each exit status is a cause of its own.
+	id := c.run("map", "-detach", "-name", "codes", "-shell", "exit {}", ":::", "1", "2", "137")
+	p.click("#wrong a", "codes")
+	for _, status := range []string{"1", "2", "137"} {
+		p.sees(".causes li", "1 ×exit "+status)
+		p.sees(".causes li", "input:"+status)
+	}
+
+	// The search finds a job by its whole and its short id.
+	c.run("submit", "-name", "other", "true")
+	p.click(".runs .row", "All tasks")
+	p.sees(".whole h2", "All tasks")
+	for _, text := range []string{id, id[len(id)-8:]} {
+		p.write("#find", text)
+		p.sees("#found", "3 tasks")
+		p.press(strings.Repeat("\b", len(text)))
+		p.sees(".tasks .row", "other")
+	}
+
+	// A list of which one task has run is held, and then cancelled.
+	id = c.run("map", "-detach", "-name", "slow", "-j", "1", "-array", "0-199", "-shell", "[ {} = 0 ] || sleep 600")
+	p.click(".runs .row", "slow")
+	p.sees(".whole .about", "1/200 done, 1 running")
+	p.click(".whole button", "Hold")
+	p.sees(".whole .about", "held · 1/200 done")
+	c.run("cancel", id)
+	p.sees(".whole .about", "199 cancelled")
+	if about := p.text(`document.querySelector('.whole .about').textContent`); strings.Contains(about, " per ") {
+		t.Errorf("the job has a rate, though only one task has run: %s", about)
+	}
+}

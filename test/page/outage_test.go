@@ -1,0 +1,67 @@
+package page
+
+import (
+	"fmt"
+	"os"
+	"testing"
+)
+
+// stop stops an agent as Ctrl-C does.
+func (c *cluster) stop(name string) {
+	cmd := c.agents[name]
+	delete(c.agents, name)
+	cmd.Process.Signal(os.Interrupt)
+	cmd.Wait()
+}
+
+// dropRequests fails the page's next n requests whose path matches a regular expression.
+func (p *tab) dropRequests(pattern string, n int) {
+	p.t.Helper()
+	p.text(fmt.Sprintf(`((real, left) => {
+		window.fetch = (path, options) => new RegExp(%q).test(path) && left-- > 0 ? Promise.reject(new TypeError('dropped')) : real(path, options);
+	})(fetch, %d)`, pattern, n))
+}
+
+func TestJobsStayListedWhileTheAgentIsStopped(t *testing.T) {
+	c := startCluster(t)
+	c.run("submit", "-name", "earlier", "true")
+	p := c.open()
+	p.expectErrors("net::ERR_", "status of 503")
+	p.click("nav a", "Jobs")
+	p.sees(".runs .row", "earlier")
+
+	// Requests also arrive at the last moment, while the agent closes its parts.
+	p.text(`import('./page/api.js').then(({ get }) => {
+		const ask = () => get('v1/runs').then((list) => { window.emptied ||= !list.length; ask(); }, () => {});
+		[ask(), ask(), ask()];
+	})`)
+	c.stop("m")
+	if p.text("window.emptied") == "true" {
+		t.Error("the agent has sent an empty list of jobs while it stopped")
+	}
+	p.sees("#link", "Can’t reach the agent")
+	p.sees(".runs .row", "earlier")
+
+	c.start("m")
+	p.must(p.b.Wait("document.querySelector('#link').hidden"))
+	p.sees(".runs .row", "earlier")
+}
+
+func TestViewsOutlastDroppedRequests(t *testing.T) {
+	c := startCluster(t)
+	c.run("submit", "-name", "single", "echo", "hello")
+	c.run("map", "-name", "pair", "-out", "{}.txt", "-shell", "echo >{}.txt", ":::", "left", "right")
+	p := c.open()
+	p.click("nav a", "Jobs")
+	p.sees(".tasks .row", "single")
+
+	p.dropRequests(`v1/tasks/\w+\?job=1`, 6)
+	p.click(".runs .row", "single")
+	p.sees(".one dd", "echo hello")
+
+	p.dropRequests(`v1/runs/\w+\?job=1`, 6)
+	p.dropRequests(`follow=0`, 1)
+	p.click(".runs .row", "pair")
+	p.sees(".whole .about", "2/2 done")
+	p.sees(".whole .files", "left.txt")
+}
