@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -23,14 +24,18 @@ func (p *tab) dropRequests(pattern string, n int) {
 }
 
 func TestJobsStayListedWhileTheAgentIsStopped(t *testing.T) {
-	c := startCluster(t)
+	// A hook that is slow to end keeps the agent answering while it closes.
+	c := newCluster(t)
+	mark := filepath.Join(c.dir, "hooked")
+	c.start("m", "-bind", c.join, "-http", c.http, "-on-event", "slow=trap '' TERM INT; touch "+mark+"; sleep 30")
 	c.run("submit", "-name", "earlier", "true")
 	p := c.open()
 	p.expectErrors("net::ERR_", "status of 503")
 	p.click("nav a", "Jobs")
 	p.sees(".runs .row", "earlier")
 
-	// Requests also arrive at the last moment, while the agent closes its parts.
+	c.run("event", "slow")
+	c.run("submit", "--", "test", "-e", mark) // until the hook runs
 	p.text(`import('./page/api.js').then(({ get }) => {
 		const ask = () => get('v1/runs').then((list) => { window.emptied ||= !list.length; ask(); }, () => {});
 		[ask(), ask(), ask()];
