@@ -108,7 +108,14 @@ func (r *reading) readStrayFile(name string) {
 	if strings.HasPrefix(name, "../") {
 		advice += ", or upload a parent directory with -project-root"
 	}
-	r.add(StrayFile, "the job wrote %s on %s, which is outside the project and wasn't downloaded; hint: %s", name, r.task.Worker, advice)
+	if strings.HasPrefix(name, "~/") { // only the task writes to its home directory
+		r.add(StrayFile, "the job wrote %s on %s, which is outside the project and wasn't downloaded; hint: %s", name, r.task.Worker, advice)
+		return
+	}
+
+	// The worker only sees that the file has changed. Any program of the same user may have done that.
+	r.add(StrayFile, "%s changed on %s while the job ran, and wasn't downloaded because it is outside the project; hint: if it is a result, %s",
+		name, r.task.Worker, advice)
 }
 
 func shownFile(name string) string { return tasks.QuoteWord(tasks.Shorten(name, 200)) }
