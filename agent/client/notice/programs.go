@@ -74,9 +74,24 @@ func (r *reading) readPrograms() {
 	}
 
 	if name := r.skippedProgram(); name != "" {
-		r.addAbout(name, RanWithout, "%s is missing %s, and the command continued without it%s", tasks.Shorten(name, 80), place, r.adviceOn(name))
+		r.readSkippedProgram(name, place)
 	} else if name := r.causeOfFailure(); name != "" {
 		r.add(NoProgram, "%s is missing %s%s", tasks.Shorten(name, 80), place, r.adviceOn(name))
+	}
+}
+
+// readSkippedProgram reports that a command was started although its worker lacks a program. Only a
+// success shows that the command went on without it.
+func (r *reading) readSkippedProgram(name, place string) {
+	missing := tasks.Shorten(name, 80) + " is missing " + place
+
+	switch {
+	case r.task.State == tasks.StateDone:
+		r.addAbout(name, RanWithout, "%s, and the command continued without it%s", missing, r.adviceOn(name))
+	case hasFailedAsNotFound(r.task):
+		r.addAbout(name, NoProgram, "%s%s", missing, r.adviceOn(name))
+	default: // a topic of its own, so that it doesn't hide the warning for a task that succeeds
+		r.addAbout(name+" failed", RanWithout, "%s%s", missing, r.adviceOn(name))
 	}
 }
 
@@ -107,7 +122,7 @@ func (r *reading) hasImage() bool {
 }
 
 // skippedProgram returns a program that was missing on the worker but exists on this host, if the
-// task continued without it. Otherwise it returns "".
+// task was started without it. Otherwise it returns "".
 func (r *reading) skippedProgram() string {
 	if r.cause.MissingProgram != "" && r.cause.Code != tasks.CauseNoProgram {
 		return r.cause.MissingProgram
