@@ -177,6 +177,8 @@ func explain(err error, h host) *Unavailable {
 		return because("the agent's container forbids mounts", "run the agent on the host, or in a privileged container with its state directory on a volume")
 	case noNamespaces && !h.root && h.offSetting != "":
 		return because("user namespaces are turned off", "run the agent as root, or run: sudo sysctl "+h.offSetting)
+	case errors.Is(err, errNamespaceLimit):
+		return because(errNamespaceLimit.Error(), "raise the sysctl user.max_user_namespaces or user.max_mnt_namespaces, outside any container")
 	case denied && !h.root && h.appArmor:
 		return because("AppArmor restricts user namespaces, as on Ubuntu (kernel.apparmor_restrict_unprivileged_userns)",
 			"install the AppArmor profile docs/deploy/scagent.apparmor, or run the agent as root")

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,7 +12,7 @@ import (
 )
 
 func TestFailedProbeNamesCauseAndRemedy(t *testing.T) {
-	clone := func(errno error) error { return fmt.Errorf("%w: %w", errNamespaces, errno) }
+	clone := namespaceError
 	denied := &helperError{text: "mount /: permission denied", errno: unix.EACCES}
 	invalid := &helperError{text: "mount overlay: invalid argument", errno: unix.EINVAL}
 
@@ -28,11 +29,19 @@ func TestFailedProbeNamesCauseAndRemedy(t *testing.T) {
 		{invalid, host{fileSystem: "NFS"}, "is on NFS"},
 		{invalid, host{oldKernel: true}, "Linux 5.12"},
 		{clone(unix.ENOSPC), host{offSetting: "a=1"}, "sysctl a=1"},
+		{clone(unix.ENOSPC), host{}, "limit on namespaces has been reached; raise the sysctl"},
+		{clone(unix.ENOSPC), host{root: true, offSetting: "a=1"}, "limit on namespaces"},
 		{helper.ErrUnavailable, host{oldKernel: true}, "RunHelper"},
 		{invalid, host{}, "mount overlay: invalid argument"},
 	} {
 		if got := explain(c.err, c.host).Error(); !strings.Contains(got, c.want) {
 			t.Errorf("%v on %+v: %q; want %q", c.err, c.host, got, c.want)
 		}
+	}
+}
+
+func TestLimitOnNamespacesIsNotAFullDisk(t *testing.T) {
+	if err := namespaceError(unix.ENOSPC); errors.Is(err, unix.ENOSPC) || strings.Contains(err.Error(), "no space") {
+		t.Errorf("namespaceError(ENOSPC) = %v, want no mention of space", err)
 	}
 }

@@ -151,7 +151,7 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 	unix.Close(pair[1])
 	if err != nil {
 		h.socket.Close()
-		return nil, fmt.Errorf("%w: %w", errNamespaces, err)
+		return nil, namespaceError(err)
 	}
 
 	if r.Joinable || o.Box.Project != nil && o.Box.joins == nil { // Box.Root needs the mounts after the program
@@ -174,7 +174,19 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 	return h, nil
 }
 
-var errNamespaces = errors.New("make namespaces")
+var (
+	errNamespaces     = errors.New("make namespaces")
+	errNamespaceLimit = errors.New("the host's limit on namespaces has been reached")
+)
+
+// namespaceError wraps the error from starting a process in new namespaces. The kernel reports its
+// limits on them as ENOSPC, which users and callers would mistake for a full disk.
+func namespaceError(err error) error {
+	if errors.Is(err, unix.ENOSPC) {
+		err = errNamespaceLimit
+	}
+	return fmt.Errorf("%w: %w", errNamespaces, err)
+}
 
 // await reads the next answer, and returns its file.
 func (h *helperProcess) await() (*os.File, error) {
