@@ -29,7 +29,7 @@ from ._pool_results import (
     Collector,
     IMapIterator,
 )
-from ._pool_unread import Unread
+from ._pool_unread import Unread, report_at_exit
 from ._repeats import freeze_repeated
 from ._sweep import Sweep
 from ._worker import run_chunk
@@ -450,6 +450,7 @@ def _terminate_all() -> None:
     """
     for pool in list(_live):
         pool.terminate()
+    report_at_exit()
 
 
 if sys.platform != "win32":

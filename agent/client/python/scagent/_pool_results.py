@@ -103,7 +103,7 @@ class Collector:
 
             key = self._store(position, outcome)
             if outcome.error is not None:
-                self._unread.add(key, outcome.error, len(errors))
+                self._unread.add(self, key, outcome.error, len(errors))
 
             self._received += 1
             self._changed.notify_all()

@@ -217,6 +217,34 @@ class TestLifeCycle(Case):
         self.assertRegex(output, "^scagent: .* 4 unread exceptions.*'first'\n")
         self.assertEqual(output.count("scagent: warning: "), 1)
 
+    def test_exceptions_can_be_read_after_the_pool_has_ended(self) -> None:
+        self.check("""
+            import contextlib, gc
+            with scagent.Pool(1, local=True) as pool:
+                results = [pool.apply_async(int, [text]) for text in "ab"]
+                pool.close()
+                pool.join()
+
+            with contextlib.suppress(ValueError): results[0].get()
+            del pool
+            gc.collect()
+            with contextlib.suppress(ValueError): results[1].get()
+        """)
+
+    def test_exception_of_a_kept_result_is_logged_at_exit(self) -> None:
+        output = self.output("""
+            with scagent.Pool(1, local=True) as pool:
+                pool.apply_async(int, ["dropped"])
+                kept = pool.apply_async(int, ["kept"])
+                pool.close()
+                pool.join()
+            print("the end", flush=True)
+        """)
+
+        before, _, after = output.partition("the end")
+        self.assertRegex(before, "1 unread exception.*'dropped'")
+        self.assertRegex(after, "1 unread exception.*'kept'")
+
     def test_objects_of_one_host_are_explained(self) -> None:
         self.check("""
             import multiprocessing
