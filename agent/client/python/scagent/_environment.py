@@ -71,7 +71,7 @@ echo 'all files have arrived' >&2
 export VIRTUAL_ENV="$venv" PATH="$venv/bin:$PATH"
 python -I -B -W ignore "$venv/.scagent/relocate.py" complete || exit
 . "$venv/.scagent/variables.sh"
-echo 'your environment is ready' >&2
+echo 'storing it for later calls' >&2
 """
 
 FIND_PYTHON = """\

@@ -16,7 +16,9 @@ from ._errors import TaskError
 # The program itself asked for these failures, so they cause no warning.
 INTENDED = "cancelled", "timeout"
 
+# The pause between two lines of progress doubles, up to the maximum.
 PROGRESS_SECONDS = 5
+MAX_PROGRESS_SECONDS = 60
 QUIET_SECONDS = 2  # a cached environment is ready sooner
 
 
@@ -46,6 +48,7 @@ class Notices:
         self.reports_losses = False
         self._topics: set[object] = set()
         self._next_progress: float | None = None
+        self._pause = PROGRESS_SECONDS
         self._subject = ""
 
     def _is_new(self, topic: object) -> bool:
@@ -94,7 +97,8 @@ class Notices:
         if self._next_progress is None:
             self._next_progress = now + QUIET_SECONDS
         elif now >= self._next_progress:
-            self._next_progress = now + PROGRESS_SECONDS
+            self._next_progress = now + self._pause
+            self._pause = min(2 * self._pause, MAX_PROGRESS_SECONDS)
             inform(self._subject + text)
 
     @contextlib.contextmanager

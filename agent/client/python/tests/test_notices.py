@@ -1,9 +1,11 @@
-"""The hints and notes in a message get lines of their own."""
+"""How warnings and progress are shown."""
 
 import unittest
+from unittest import mock
 
 from scagent._bridge import _reword
-from scagent._notices import warn
+from scagent._environment import SETUP_SCRIPT
+from scagent._notices import Notices, warn
 
 MESSAGE = "the disk is full; a; note: it has 1 GB; hint: free some space"
 
@@ -29,3 +31,21 @@ class HintsTest(unittest.TestCase):
                     "scagent: hint: free some space"
                 ],
             )
+
+
+class ProgressTest(unittest.TestCase):
+    def test_lines_become_rarer(self) -> None:
+        notices = Notices()
+        notices.expect_environment(10**6)
+
+        with self.assertLogs("scagent", "WARNING") as logs:
+            for second in range(200):
+                with mock.patch("time.monotonic", return_value=second):
+                    notices.progress(str(second))
+
+        shown = [int(line.split()[-1]) for line in logs.output]
+        self.assertEqual(shown, [2, 7, 17, 37, 77, 137, 197])
+
+    def test_setup_ends_with_the_step_that_follows_it(self) -> None:
+        # Its last line is shown while the worker stores the environment.
+        self.assertIn("storing", SETUP_SCRIPT.splitlines()[-1])
