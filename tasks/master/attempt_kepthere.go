@@ -15,10 +15,14 @@ import (
 // to change that.
 func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 	name := other.Info.Name
-	reason := name + " is busy"
 	remedy := "add -on " + tasks.QuoteWord(name)
 
+	var reason string
 	switch why {
+	case schedule.OtherIsBusy:
+		reason = name + " is busy with other tasks"
+	case schedule.OtherIsUsed:
+		reason = "other programs are using the CPUs of " + name
 	case schedule.IsPrepared:
 		reason = "its setup or image is ready here"
 	case schedule.UsesPath:
@@ -32,7 +36,12 @@ func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 		reason = fmt.Sprintf("%s contains the project's absolute path, which %s can't mount", where, name)
 	}
 
-	t.run.allocExtraLocked().keptHere = fmt.Sprintf("running on this host, because %s; hint: to run on %s, %s", reason, name, remedy)
+	text := "running on this host"
+	if reason != "" {
+		text += ", because " + reason
+	}
+
+	t.run.allocExtraLocked().keptHere = fmt.Sprintf("%s; hint: to run on %s, %s", text, name, remedy)
 	t.run.noticeKeptHereLocked()
 }
 

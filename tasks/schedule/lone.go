@@ -25,6 +25,9 @@ func isLone(sub *tasks.Submission, group tasks.ID) bool {
 // that isn't the master's own node.
 func (c *Class) isSubmitter(w *Worker) bool { return w.isHost(c.key.from) }
 
+// IsSubmitterOf reports whether w is the host from which t was submitted.
+func (w *Worker) IsSubmitterOf(t *Task) bool { return w.isHost(t.Group.Options.From) }
+
 // isHost reports whether w is the node in tasks.Options.From, which is empty for the master's own.
 func (w *Worker) isHost(from string) bool {
 	if from != "" {
@@ -45,7 +48,9 @@ type KeepReason uint8
 const (
 	UsesPath    KeepReason = iota + 1 // the other worker can't mount the project at the path that the task uses
 	IsPrepared                        // only the submitter's host has the task's setup or image ready
-	OtherIsBusy                       // the other worker is larger, but has more load
+	OtherIsBusy                       // the other worker is larger, but has more load, mostly from tasks
+	OtherIsUsed                       // the other worker is larger, but has more load, mostly from programs outside the pool
+	Unexplained                       // the other worker is larger, and none of these reasons applies
 )
 
 // placeLone returns the worker for the lone task t, or nil if none has room. If only the project's
@@ -118,13 +123,26 @@ func (s *Scheduler) explainKeeping(t *Task, chosen, passedOver *Worker) {
 		}
 	}
 
-	switch {
-	case largest == chosen:
-	case largest.hasFreeSlots(c) && c.warmthOf(chosen) > c.warmthOf(largest):
-		s.act(Action{Kind: KeptHere, Task: t, Worker: largest, Why: IsPrepared})
-	default:
-		s.act(Action{Kind: KeptHere, Task: t, Worker: largest, Why: OtherIsBusy})
+	if largest != chosen {
+		s.act(Action{Kind: KeptHere, Task: t, Worker: largest, Why: c.keepReason(chosen, largest)})
 	}
+}
+
+// keepReason returns why a lone task of c goes to own, although the worker larger has more slots.
+func (c *Class) keepReason(own, larger *Worker) KeepReason {
+	loadOfTasks := larger.load() - larger.Info.Others
+
+	switch {
+	case !larger.hasFreeSlots(c):
+		return OtherIsBusy
+	case c.warmthOf(own) > c.warmthOf(larger):
+		return IsPrepared
+	case larger.loadWith(c) <= own.loadWith(c):
+		return Unexplained
+	case larger.Info.Others > loadOfTasks:
+		return OtherIsUsed
+	}
+	return OtherIsBusy
 }
 
 // offerElsewhere is called when w is about to take the lone task t only because it was woken first.

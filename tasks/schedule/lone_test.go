@@ -88,16 +88,19 @@ func TestPlaceOfLoneTask(t *testing.T) {
 func TestProjectOnSmallerOwnHostIsExplained(t *testing.T) {
 	withSetup := func(_ *Task, s *tasks.Submission) { s.Task.Setup = &tasks.Setup{Line: "npm ci"} }
 
-	for _, want := range []KeepReason{OtherIsBusy, IsPrepared} {
+	for _, want := range []KeepReason{OtherIsBusy, OtherIsUsed, IsPrepared} {
 		b := newHome([]int{2, 8})
 		for _, w := range b.workers {
 			w.Info.Setups = true
 		}
 
 		task := b.queue("a", inProject, withSetup)
-		if want == OtherIsBusy {
+		switch want {
+		case OtherIsBusy:
+			b.workers[1].others = 7
+		case OtherIsUsed:
 			b.workers[1].Info.Others = 0.9
-		} else {
+		default:
 			b.workers[0].environments.add(task.Class.environment)
 		}
 
@@ -110,6 +113,15 @@ func TestProjectOnSmallerOwnHostIsExplained(t *testing.T) {
 		if task.Worker != b.workers[0] || got != want {
 			t.Errorf("the task goes to %s for reason %d, want w0 and %d", task.Worker.ID, got, want)
 		}
+	}
+}
+
+func TestIdleWorkerIsNotCalledBusy(t *testing.T) {
+	b := newHome([]int{2, 8})
+	task := b.queue("a", inProject)
+
+	if got := task.Class.keepReason(b.workers[0], b.workers[1]); got != Unexplained {
+		t.Errorf("keepReason = %d, want Unexplained", got)
 	}
 }
 
