@@ -182,6 +182,7 @@ func (t *task) sendOffer() {
 
 	a.addOffered(spec)
 	t.run.noteOfferLocked(w)
+	t.noteMoveForProgram(w)
 	w.link.SendOffer(&wire.Offer{
 		Key:        a.key(),
 		Run:        t.run.id,

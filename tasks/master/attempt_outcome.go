@@ -35,6 +35,10 @@ func (a *attempt) rateWorker(o *tasks.Outcome) {
 	r := a.t.run
 	sched := r.m.sched
 
+	if o.Cause.Is(tasks.CauseNoProgram) {
+		a.rememberMissingProgram(o.Cause.Program)
+	}
+
 	switch {
 	case o.Code == tasks.OK:
 		sched.Succeeded(a.seat)

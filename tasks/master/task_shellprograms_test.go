@@ -2,12 +2,14 @@ package master
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/wire"
+	running "github.com/scagent/scagent/tasks/worker"
 )
 
 func lineWithJQ(target tasks.Target, change ...func(*tasks.Options)) tasks.Submission {
@@ -96,5 +98,38 @@ func TestExpectedProgramsDoNotSeparateTaskFromItsCheckpoint(t *testing.T) {
 	task.Notes = nil
 	if without := workDigest(wire.AppendTask(nil, &task)); with != without {
 		t.Errorf("the digest is %s with expected programs, and %s without", with, without)
+	}
+}
+
+func TestMoveToSubmitterForMissingProgramIsExplained(t *testing.T) {
+	lacksJQ := func(context.Context, *tasks.Attempt) tasks.Outcome {
+		cause := &tasks.Cause{Code: tasks.CauseNoProgram, Program: "jq", MissingProgram: "jq"}
+		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Fault: tasks.FaultStart, Cause: cause}
+	}
+
+	for submitter, want := range map[string][]string{
+		"w9": {"trying this host, because jq is missing on w1; hint: to use that worker, install the program there"},
+		"w8": nil, // the task moves, but not to its submitter
+	} {
+		inBubble(t, 1, lacksJQ, func(t *testing.T, b *cluster) {
+			b.add("w9", succeedAfter(time.Second), func(c *running.Config) { c.Slots = 1 })
+
+			_, f, err := b.m.SubmitFollowed(t.Context(), lineWithJQ(tasks.Any(), func(o *tasks.Options) { o.From = nodeID(submitter) }))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close()
+			f.Notify()
+
+			var notices []string
+			for e, err := f.Next(t.Context()); err == nil; e, err = f.Next(t.Context()) {
+				if e.Type == EventNotice {
+					notices = append(notices, e.Text)
+				}
+			}
+			if !slices.Equal(notices, want) {
+				t.Errorf("submitted from %s, the notices are %q, want %q", submitter, notices, want)
+			}
+		})
 	}
 }

@@ -189,7 +189,7 @@ func (s *Scheduler) OnlyBarredLeft(t *Task) bool {
 // that its run isn't barred from.
 func (s *Scheduler) OnlySubmitterLeft(t *Task) bool {
 	for _, w := range s.workers {
-		if w != nil && t.Class.fits[w.index].idle && w.isHost(t.Group.Options.From) {
+		if w != nil && t.Class.fits[w.index].idle && w.IsSubmitterOf(t) {
 			return !s.isBarred(t, w) && !s.HasWorker(t, Refused, w)
 		}
 	}
