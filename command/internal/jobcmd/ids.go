@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
@@ -87,7 +88,7 @@ type finder struct {
 	cl      *client.Client
 	purpose Purpose
 
-	recent    []api.RunSummary // the recent jobs, cached for noteHiddenName
+	recent    []api.RunSummary // the recent jobs, cached by listedAs
 	hasListed bool
 }
 
@@ -135,12 +136,16 @@ func (f *finder) find(ctx context.Context, word string) (tasks.ID, error) {
 		return id, err
 	case word == lastJob:
 		return id, errors.New("there is no last job, because this agent has none of your jobs")
-	case canBeID: // the agent's answer is only about IDs
-		notID = notedError{notID, "none of your jobs has that name either"}
 	}
 
-	if canBeID {
-		return id, notID
+	foreign := f.explainForeignName(ctx, word)
+	switch {
+	case canBeID && foreign != "":
+		return id, &api.Error{Code: api.CodeUnknownTask, Status: http.StatusNotFound, Message: foreign}
+	case canBeID: // the agent's answer is only about IDs
+		return id, notedError{notID, "none of your jobs has that name either"}
+	case foreign != "":
+		notID = errors.New(foreign)
 	}
 	return id, cmdutil.UsageError{Err: notID}
 }

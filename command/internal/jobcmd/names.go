@@ -19,7 +19,7 @@ import (
 // lastJob is the operand that refers to the user's newest job. No ID can end in this word.
 const lastJob = "last"
 
-// These limits keep noteHiddenName quick, since it only produces a warning.
+// These limits keep the search in all owners' jobs quick, since it only improves a message.
 const (
 	maxRunsForNotice = 1000
 	noticeTimeout    = 3 * time.Second
@@ -100,15 +100,36 @@ func (f *finder) noteHiddenName(ctx context.Context, word string, id tasks.ID) {
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
 	defer cancel()
 
-	if !f.hasListed {
-		f.recent, _ = f.cl.Runs(ctx, maxRunsForNotice) // only needed for the warning
-		f.hasListed = true
-	}
-	if !slices.ContainsFunc(f.recent, func(r api.RunSummary) bool { return r.Name == word }) {
+	if len(f.listedAs(ctx, word)) == 0 {
 		return
 	}
 
 	if named, _ := f.jobsNamed(ctx, word); len(named) > 0 {
 		f.e.Warn("%q matches the ID %s, which takes precedence over names; hint: for your job with that name, use the ID %s", word, id, named[len(named)-1].ID)
 	}
+}
+
+// listedAs returns the recent jobs that scagent tasks lists under a name, whoever owns them.
+func (f *finder) listedAs(ctx context.Context, name string) []api.RunSummary {
+	if !f.hasListed {
+		f.recent, _ = f.cl.Runs(ctx, maxRunsForNotice) // only needed for messages
+		f.hasListed = true
+	}
+	return slices.DeleteFunc(slices.Clone(f.recent), func(r api.RunSummary) bool { return r.Name != name })
+}
+
+// explainForeignName is called if none of the user's jobs has the name word. It returns a message
+// with the ID of the newest other job that has it, or "" if there is none.
+func (f *finder) explainForeignName(ctx context.Context, word string) string {
+	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
+	defer cancel()
+
+	listed := f.listedAs(ctx, word)
+	if len(listed) == 0 {
+		return ""
+	}
+
+	newest := slices.MaxFunc(listed, func(a, b api.RunSummary) int { return a.Run.CompareAge(b.Run) })
+	owner := render.Prefixed(" of ", printable.Text(newest.Owner))
+	return fmt.Sprintf("%q is the name of a job%s, but names only find the jobs that you submitted on this host; hint: use its ID: %s", word, owner, newest.Run)
 }

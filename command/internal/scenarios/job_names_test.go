@@ -98,6 +98,19 @@ func TestNamesSkipJobsOfOtherOwners(t *testing.T) {
 	})
 }
 
+func TestNameOfAnotherHostsJobIsExplained(t *testing.T) {
+	inSavingPool(t, []string{"n4"}, func(t *testing.T, p *savingPool) {
+		p.api = p.Agent(4).APIHandler()
+		p.submitNamed("xml")
+		xml := p.status(p.submitNamed("xml")).Run.String()
+		nightly := p.status(p.submitNamed("nightly")).Run.String()
+
+		p.api = p.Agent(submitter).APIHandler()
+		p.wantSaid(2, "status xml", "you submitted on this host\nscagent: hint: use its ID: "+xml)
+		p.wantSaid(1, "cancel nightly", "use its ID: "+nightly)
+	})
+}
+
 func TestInputNamesJobOnlyWithAfter(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 		p.run(0, "submit -detach -name prep -out state x")
