@@ -24,6 +24,10 @@ type Endings struct {
 	losses  []string        // the messages about files that weren't delivered, printed with -q
 	Causes  *Summary        // replaces lines for a map job, which can have thousands of failures
 
+	// HasTerminal is set if the user's keys go to the task's terminal. Ctrl-C then ends the task
+	// with SIGINT, and as in a shell, that needs no message.
+	HasTerminal bool
+
 	reported error // the last error passed to Add that is included in lines
 }
 
@@ -75,7 +79,8 @@ func (n *Endings) Report(p cmdmsg.Printer) {
 		if n.Last == nil {
 			return
 		}
-		if needsMessage(n.Last, p.Quiet) {
+		isInterrupted := n.HasTerminal && n.Last.Reason == tasks.Signalled && n.Last.Signal == "SIGINT"
+		if needsMessage(n.Last, p.Quiet) && !isInterrupted {
 			p.Print(levelOf(n.Last), "%s", endingText(n.label, FailureText(n.Last), n.Last))
 		}
 		if line := keptLine("the task", n.Last); line != "" {

@@ -156,3 +156,23 @@ func TestFailedMountDoesNotBlameASetup(t *testing.T) {
 		t.Errorf("FailureText = %q, want %q", got, task.Error)
 	}
 }
+
+func TestCtrlCInTheTasksTerminalIsNoError(t *testing.T) {
+	for _, c := range []struct {
+		hasTerminal  bool
+		signal, want string
+	}{
+		{true, "SIGINT", ""},
+		{true, "SIGKILL", "scagent: error: h2: signal SIGKILL\n"},
+		{false, "SIGINT", "scagent: error: h2: signal SIGINT\n"},
+	} {
+		var report strings.Builder
+		endings := Endings{HasTerminal: c.hasTerminal}
+		endings.Add(0, "h2", &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: c.signal}, nil)
+		endings.Report(cmdmsg.Printer{Writer: func() io.Writer { return &report }})
+
+		if report.String() != c.want {
+			t.Errorf("%s, in a terminal: %t; the report is %q, want %q", c.signal, c.hasTerminal, report.String(), c.want)
+		}
+	}
+}

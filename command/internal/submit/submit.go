@@ -168,7 +168,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 		tty:     tty,
 		labels:  label.NewWorkers(&run),
 		printer: follow.NewPrinter(o.printFormat(run.Several, s.Env.Color()), s.Out),
-		endings: outcome.Endings{Several: run.Several},
+		endings: outcome.Endings{Several: run.Several, HasTerminal: req.Task.Terminal != nil},
 	}
 	needsAgent := req.Task.StdinStream != "" || req.Task.Terminal != nil || req.Options.Ephemeral
 	f.rejoins = !needsAgent && s.Client.Addr() != client.ThisProcess
