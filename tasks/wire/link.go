@@ -227,7 +227,7 @@ func (l *Link) run() {
 	h := l.hub
 	peer := &l.peer
 	if !l.workerEnd {
-		h.cfg.log().Info("wire: link up",
+		h.cfg.log().Debug("wire: link up",
 			"node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "addr", l.RemoteAddr(), "dialed", l.dialed)
 		if h.cfg.Opened != nil {
 			h.cfg.Opened(peer.Node)

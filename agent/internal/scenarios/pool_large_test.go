@@ -53,6 +53,33 @@ func TestEachAgentLogsAFailedMemberOnce(t *testing.T) {
 	})
 }
 
+func TestNewLinkIsLoggedOnlyForDebugging(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nothing := tasks.NewFunc("nothing", func(context.Context, int) (int, error) { return 0, nil })
+
+		var lines poolLog
+		c := agenttest.New(t, 2, lines.use, func(_ int, a *agent.Agent) { a.Handle(nothing) })
+		c.WaitMembers(t)
+
+		task, err := nothing.Task(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		run, err := c.Agent(1).Submit(t.Context(), agentlab.Submission(task, tasks.All()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := run.Wait(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		if all, debug := lines.count("wire: link up"), lines.count("[DEBUG] wire: link up"); all == 0 || debug != all {
+			t.Errorf("%d of %d lines about new links have the level DEBUG, want all", debug, all)
+		}
+	})
+}
+
 func TestLinksOfARunOnAllCloseExceptThoseWithTasks(t *testing.T) {
 	suite.Long(t)
 	synctest.Test(t, func(t *testing.T) {
