@@ -39,10 +39,18 @@ func (f *sendFailures) record(results map[socketKey]error, logger *log.Logger) {
 	f.byFamily = byFamily
 	f.mu.Unlock()
 
+	ipv4Error, hasIPv4 := byFamily["IPv4"]
 	for family, err := range byFamily {
-		if err != nil && before[family] == nil {
-			logs.From(logger).Warn("beacon: cannot send over "+family+", will try again", "error", err)
+		if err == nil || before[family] != nil {
+			continue
 		}
+
+		// IPv6 often fails just after an interface comes up, and IPv4 is enough to find the pool.
+		write := logs.From(logger).Warn
+		if hasIPv4 && ipv4Error == nil {
+			write = logs.From(logger).Debug
+		}
+		write("beacon: cannot send over "+family+", will try again", "error", err)
 	}
 }
 

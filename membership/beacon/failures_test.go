@@ -28,7 +28,10 @@ func TestFamilyThatCannotSendIsLoggedOnce(t *testing.T) {
 		{"IPv4 fails again", map[socketKey]error{lo: nil, lan4: refused, lan6: nil}, "", nil},
 		{"both fail", map[socketKey]error{lo: nil, lan4: refused, lan6: refused}, "IPv6", refused},
 		{"both recover", map[socketKey]error{lo: nil, lan4: nil, lan6: nil}, "", nil},
-		{"IPv4 fails without IPv6", map[socketKey]error{lo: nil, lan4: refused}, "IPv4", refused},
+		{"IPv4 fails without IPv6", map[socketKey]error{lo: nil, lan4: refused}, "[WARN] beacon: cannot send over IPv4", refused},
+		{"IPv6 fails while IPv4 works", map[socketKey]error{lo: nil, lan4: nil, lan6: refused}, "[DEBUG] beacon: cannot send over IPv6", nil},
+		{"IPv6 recovers", map[socketKey]error{lo: nil, lan6: nil}, "", nil},
+		{"IPv6 fails without IPv4", map[socketKey]error{lo: nil, lan6: refused}, "[WARN] beacon: cannot send over IPv6", refused},
 	} {
 		var text bytes.Buffer
 		failures.record(step.results, log.New(&text, "", 0))
