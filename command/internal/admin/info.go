@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dustin/go-humanize"
-
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -60,8 +58,8 @@ func formatInfo(i *api.Info, isTerminal bool) string {
 
 	b.Add("Pid", fmt.Sprint(i.Pid))
 	b.Add("State", i.StateDir)
-	b.Add("Environments", formatCache(i.Environments))
-	b.Add("Images", formatCache(i.Images)+render.Prefixed("; this worker can't run images: ", i.NoImages))
+	b.Add("Environments", formatCache(i.Environments, isTerminal))
+	b.Add("Images", formatCache(i.Images, isTerminal)+render.Prefixed("; this worker can't run images: ", i.NoImages))
 	b.Add("Socket", i.Socket+render.Prefixed(", mode ", i.SocketMode)+render.Prefixed(", group ", i.SocketGroup))
 	b.Add("HTTP", render.If(i.HTTP != "", i.HTTP+", token in "+i.TokenFile))
 	b.Add("Started", render.Time(&api.Time{Time: i.StartedAt}))
@@ -93,9 +91,14 @@ var terminalInfoLabels = map[string]string{
 }
 
 // formatCache summarizes a cache's entries and size. It returns "" if the agent has no such cache.
-func formatCache(c *api.CacheInfo) string {
-	if c == nil {
+func formatCache(c *api.CacheInfo, isTerminal bool) string {
+	switch {
+	case c == nil:
 		return ""
+	case !isTerminal: // scripts may read this form
+		return fmt.Sprintf("%d, %d in use, %s of %s", c.Entries, c.InUse, formatBytes(c.Bytes), formatBytes(c.MaxBytes))
+	case c.Entries == 0:
+		return "none cached"
 	}
-	return fmt.Sprintf("%d, %d in use, %s of %s", c.Entries, c.InUse, humanize.IBytes(uint64(c.Bytes)), humanize.IBytes(uint64(c.MaxBytes)))
+	return fmt.Sprintf("%d cached (%s), %d in use", c.Entries, formatBytes(c.Bytes), c.InUse)
 }
