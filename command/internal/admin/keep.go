@@ -69,7 +69,7 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	}
 
 	if err == nil {
-		err = e.Print(o.JSON, k, formatKeepers(k.Keepers))
+		err = e.Print(o.JSON, k, formatKeepers(k.Keepers, e.Terminal))
 	}
 	noteRetention(e, before, k.Retention)
 	for _, aside := range k.SetAside {
@@ -157,8 +157,18 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	return nil
 }
 
-// formatKeepers formats the keepers as a table.
-func formatKeepers(keepers []api.Keeper) string {
+// formatKeepers formats the keepers as a table. Scripts always get the same columns, but a terminal
+// gets those about a keeper that is behind only if there is one.
+func formatKeepers(keepers []api.Keeper, isTerminal bool) string {
+	isBehind := func(k api.Keeper) bool { return k.Lacks != "" || k.Since != nil }
+	if isTerminal && !slices.ContainsFunc(keepers, isBehind) {
+		t := render.Table{{"NAME", "STATE"}}
+		for _, h := range keepers {
+			t = append(t, []string{h.Name, h.State})
+		}
+		return t.String()
+	}
+
 	t := render.Table{{"NAME", "STATE", "SINCE", "LACKS"}}
 	for _, h := range keepers {
 		since := "-"
