@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,7 +123,7 @@ func withoutTemporaryAgent(ctx context.Context, cl *client.Client, hosts []api.H
 func formatCaches(hosts []api.HostCache, columns int) string {
 	table := render.Table{{"HOST", "KIND", "SIZE", "LAST USE", "DETAILS"}}
 	for _, host := range hosts {
-		for _, entry := range host.Entries {
+		for _, entry := range joinUnlabelled(host.Entries) {
 			lastUse := render.Time(entry.LastUse)
 			if entry.InUse {
 				lastUse = "in use"
@@ -135,6 +136,42 @@ func formatCaches(hosts []api.HostCache, columns int) string {
 		return ""
 	}
 	return table.Within(columns)
+}
+
+// joinUnlabelled merges the entries of each kind that have no label, since nobody could tell their
+// rows apart. It keeps the entries that are in use apart from the others, and sorts by size.
+func joinUnlabelled(entries []api.CacheEntry) (joined []api.CacheEntry) {
+	type group struct {
+		kind  string
+		inUse bool
+	}
+	places := map[group]int{}
+	counts := map[group]int{}
+
+	for _, entry := range entries {
+		if entry.Label != "" {
+			joined = append(joined, entry)
+			continue
+		}
+
+		g := group{entry.Kind, entry.InUse}
+		counts[g]++
+		if counts[g] == 1 {
+			places[g] = len(joined)
+			joined = append(joined, entry)
+			continue
+		}
+
+		all := &joined[places[g]]
+		all.Label = fmt.Sprintf("%d entries without names", counts[g])
+		all.Bytes += entry.Bytes
+		if all.LastUse == nil || entry.LastUse != nil && entry.LastUse.After(all.LastUse.Time) {
+			all.LastUse = entry.LastUse
+		}
+	}
+
+	slices.SortStableFunc(joined, func(a, b api.CacheEntry) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	return joined
 }
 
 func summarizeCache(host api.HostCache, cleared bool) string {
