@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -29,8 +30,14 @@ const accessOfNextAgent = `tasks will be able to read every file on this host th
 	`to confine them to images (Linux only), put {"images": "require"} in a file and use -policy FILE`
 
 // informOfAccess prints a note on what tasks can read on this host, if the agent runs any.
+// The user sees it once for each agent, and again if the access changes.
 func informOfAccess(ctx context.Context, e *cmdutil.Env, c *client.Client) {
-	if info, _ := c.Info(ctx); info.TaskAccess != "" { // an error only costs the note
+	info, _ := c.Info(ctx) // an error only costs the note
+	if info.TaskAccess == "" || e.Quiet {
+		return
+	}
+
+	if once.IsNew(e, "task access", info.ID, info.TaskAccess) {
 		e.NoteOf(info.TaskAccess)
 	}
 }

@@ -64,6 +64,32 @@ func (b *inviter) Invite(api.InviteRequest) (api.Invitation, error) {
 	return api.Invitation{Code: "CODE", ShortCode: "SHORT"}, nil
 }
 
+func TestNoteOnTaskAccessIsShownOnce(t *testing.T) {
+	t.Parallel()
+	b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
+	b.Self.TaskAccess = "tasks can read every file"
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
+	cache := t.TempDir()
+
+	for i, step := range []struct {
+		args    []string
+		isNoted bool
+	}{
+		{[]string{"invite", "-addr", addr, "-q"}, false},
+		{[]string{"invite", "-addr", addr}, true},
+		{[]string{"invite", "-addr", addr}, false},
+		{[]string{"join", "-addr", addr, "10.0.0.1"}, false},
+	} {
+		c := cmdtest.NewConsole("")
+		c.Vars["XDG_CACHE_HOME"] = cache
+
+		status := command.Run(&c.Env, step.args)
+		if status != 0 || strings.Contains(c.Err.String(), b.Self.TaskAccess) != step.isNoted {
+			t.Errorf("step %d exits with %d and prints %q; want the note: %t", i, status, c.Err.String(), step.isNoted)
+		}
+	}
+}
+
 func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
 	t.Parallel()
 	b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
