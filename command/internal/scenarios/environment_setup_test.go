@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -231,9 +232,11 @@ func TestFailedSetupExitStatus(t *testing.T) {
 		return status, strings.TrimSpace(c.Out.String()), c.Err.String()
 	}
 
+	failure := regexp.MustCompile(`setup failed (on w1, w2 )?with exit 1`) // both workers may have tried it
+
 	for line, want := range map[string]int{"submit run": 125, "submit -all run": 2, "map run ::: 1 2 3 4 5 6 7": 125} {
 		status, _, said := run(line)
-		if status != want || !strings.Contains(said, "setup failed with exit 1") {
+		if status != want || !failure.MatchString(said) {
 			t.Errorf("%s = %d, and says %q; want %d and the failure", line, status, said, want)
 		}
 		if strings.Count(said, "lock is a local file, and wasn't uploaded for the setup\nscagent: hint: upload it with -in lock\n") != 1 {
