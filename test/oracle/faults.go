@@ -100,7 +100,7 @@ func fillDisk(_ context.Context, m *machine, ended <-chan struct{}) error {
 	defer filler.Close()
 
 	var size int64
-	for piece := int64(diskBytes); piece >= 4096; {
+	for piece := diskBytes; piece >= 4096; {
 		switch err := unix.Fallocate(int(filler.Fd()), 0, size, piece); {
 		case err == nil:
 			size += piece

@@ -17,7 +17,7 @@ import (
 )
 
 // diskBytes is the size of a machine's own disk, which is a sparse file.
-const diskBytes = 4 << 30
+const diskBytes int64 = 4 << 30
 
 // machine is a host of the lab, with its agent.
 type machine struct {
