@@ -63,7 +63,7 @@ func TestPage(t *testing.T) {
 		t.Fatal("the job has succeeded")
 	}
 	p.click(".runs .row", "miscounted")
-	p.sees(".one .note", "Can't retry a job whose standard input")
+	p.sees(".one .note", "can't retry a job whose standard input")
 	p.lacks(".one button", "Run again…")
 
 	// A command on every worker: its output appears while it runs.

@@ -34,7 +34,7 @@ const notDone = (r) => r.count - r.done || r.count;
 export const retryButton = (r) => el('button.act', { onclick: () => retryOnce(r) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
 
 // whyNoRetry returns why a run or a task can't be retried, or '' if it can.
-export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? e.message.replace(/^./, (c) => c.toUpperCase()) : ''));
+export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? e.message : ''));
 
 let retrying = false;
 
