@@ -184,7 +184,8 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 	s.Task.Project = o.located
 	s.Task.Always = o.always
 	s.Task.Discard = omit.Resolve(omit.Dir{Path: o.located.Path, Name: "."}, o.discard)
-	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true, AllowsLooseFiles: len(o.JobInputs) == 0, Warn: o.warn}
+	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true, Warn: o.warn}
+	s.Project.AllowsLooseFiles = len(o.JobInputs) == 0 && len(o.Flags.Given("key", "limit")) == 0 // keepers would store such a job
 	if o.Flags.IsSet("project-max") {
 		s.Project.MaxBytes = int64(o.projectMax)
 	}
