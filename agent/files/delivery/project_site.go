@@ -53,7 +53,8 @@ func (p *projectSite) dirNear(*arrival) (string, error) {
 
 func (p *projectSite) hasAlready(s *stage, f *arrival) bool {
 	wasSent := func(sent *filetree.Former) bool { return sent.Name == f.Name && sent.Sum == f.hash && !sent.Added }
-	if p.isCopy || f.hash == "" || !slices.ContainsFunc(s.formers, wasSent) || s.hasHardLinkTo(f) {
+	isAsSent := f.hash != "" && slices.ContainsFunc(s.formers, wasSent)
+	if p.isCopy || !isAsSent || s.hasHardLinkTo(f) { // a hard link needs the staged file
 		return false
 	}
 

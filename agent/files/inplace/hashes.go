@@ -25,7 +25,8 @@ func (v *delivery) knownHashes() *sums.Index {
 
 // recallHash gives a local file its hash, if that is known. f may be nil.
 func (v *delivery) recallHash(name string, f *local.File) {
-	if f == nil || v.isAside || !f.Mode().IsRegular() || f.Size() < project.MinLooseBytes {
+	isLarge := f != nil && f.Mode().IsRegular() && f.Size() >= project.MinLooseBytes
+	if !isLarge || v.isAside {
 		return
 	}
 	if sum, isKnown := v.knownHashes().Remembered(filepath.Join(v.top, name)); isKnown && f.IsCurrent() {
@@ -33,9 +34,8 @@ func (v *delivery) recallHash(name string, f *local.File) {
 	}
 }
 
-// rememberHashes records the hashes of the entries that are in place, and forgets those of removed
-// files. It records only synced files, because a power cut could leave others without their
-// contents.
+// rememberHashes updates the record after a delivery: it adds the placed files, and drops the
+// removed ones. It skips a delivery that isn't synced, whose contents a power cut could lose.
 func (v *delivery) rememberHashes() {
 	if v.isAside || !v.isSynced {
 		return

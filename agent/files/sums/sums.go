@@ -117,7 +117,9 @@ func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest
 // that it still has that size and date. A later write is noticed at once, because it changes the date.
 func (x *Index) Remember(path string, size int64, date time.Time, sum digest.Sum) {
 	now, err := stampOf(path)
-	if err != nil || now.Size != size || now.Modified != date.UnixNano() || now.Modified == now.Changed {
+	isAsWritten := now.Size == size && now.Modified == date.UnixNano()
+	isDatedBack := now.Modified != now.Changed
+	if err != nil || !isAsWritten || !isDatedBack {
 		return
 	}
 

@@ -247,7 +247,8 @@ func (c *Cache) ofRunLocked(job Job) *Dir {
 func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time) (best *Dir) {
 	most := int64(-1)
 	for _, d := range slices.Backward(c.dirs) {
-		if !d.use.isIdle || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) || d.use.weight <= most {
+		isCandidate := d.use.isIdle && d.use.job.differsOnlyInRun(job) && !d.use.returnedAt.Before(since)
+		if !isCandidate || d.use.weight <= most {
 			continue
 		}
 
