@@ -259,7 +259,6 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 	out, err := d.Diagnose(ctx, addrs)
 	if err == nil && a.cfg.onRealNetwork() {
 		a.diagnoseMounts(&out)
-		a.diagnoseMemoryLimit(&out)
 	}
 	if a.ctx.Err() != nil {
 		err = ErrClosed

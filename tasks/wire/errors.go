@@ -67,6 +67,13 @@ func codeOf(err error) byte {
 	return byte(max(1, code))
 }
 
+// isRoutineEnd reports whether one of the two nodes ended a link on purpose, for example because it
+// stopped or no longer used the link. An operator needn't hear of that.
+func isRoutineEnd(err error) bool {
+	return errors.Is(err, ErrClosed) || errors.Is(err, ErrPeerClosed) ||
+		errors.Is(err, ErrReplaced) || errors.Is(err, ErrTooManyLinks)
+}
+
 // PeerError is the reason that the other node gave when it rejected or closed the link.
 type PeerError struct {
 	Code uint8  // an index into closeCodes

@@ -252,7 +252,12 @@ func (l *Link) run() {
 	l.fail(fmt.Errorf("connection to host %q: %w", l.peer.Name, err))
 	<-l.written
 
-	h.cfg.log().Info("wire: link down", "node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "error", l.Err())
+	logEnd := h.cfg.log().Info
+	if isRoutineEnd(l.Err()) {
+		logEnd = h.cfg.log().Debug
+	}
+	logEnd("wire: link down", logs.Quoted("name", peer.Name), "error", l.Err())
+
 	h.cfg.Events.Down(l, l.Err())
 	if h.cfg.Worker != nil {
 		h.cfg.Worker.LinkDown(l)

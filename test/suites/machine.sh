@@ -111,22 +111,16 @@ check_memory_limit() {
   prints 'its limit is 50' sc status "$id"
 
   sc submit -q -need memory=400MB -- "${greedy[@]}" 2>/dev/null || fail 'a task within its -need memory has failed'
-  [[ $(sc doctor 2>&1) != *'-need memory'* ]] || fail 'doctor doubts the limit'
 }
 
 check_missing_memory_limit() {
   local id
-  prints "can exceed their -need memory" sc_doctor
-
   id=$(sc submit -q -detach -need memory=50MB -- "${gated[@]}" /tmp/measured)
   eventually status_has 'only a reservation' "$id"
   as root 'touch /tmp/measured'
   sc wait "$id"
   prints 'only a reservation' sc status "$id"
 }
-
-# An agent that is alone has a finding, and so an exit status of 1.
-sc_doctor() { sc doctor || [ $? = 1 ]; }
 
 # status_has TEXT ID
 status_has() { [[ $(sc status "$2") == *"$1"* ]]; }
@@ -266,7 +260,7 @@ step "a user's service after a power cut"
 check_power_cut
 check_memory_limit
 
-step 'without delegation, doctor and status say that memory has no limit'
+step 'without delegation, status says that memory has no limit'
 as ada 'sed -i /^Delegate=/d .config/systemd/user/scagent.service && systemctl --user daemon-reload'
 service restart
 check_missing_memory_limit

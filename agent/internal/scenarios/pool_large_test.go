@@ -77,6 +77,12 @@ func TestNewLinkIsLoggedOnlyForDebugging(t *testing.T) {
 		if all, debug := lines.count("wire: link up"), lines.count("[DEBUG] wire: link up"); all == 0 || debug != all {
 			t.Errorf("%d of %d lines about new links have the level DEBUG, want all", debug, all)
 		}
+
+		c.Reset(1, 2)
+		time.Sleep(time.Second)
+		if n := lines.count("[INFO] wire: link down"); n == 0 {
+			t.Error("the log doesn't report the broken link")
+		}
 	})
 }
 
@@ -121,6 +127,9 @@ func TestLinksOfARunOnAllCloseExceptThoseWithTasks(t *testing.T) {
 		time.Sleep(quiet)
 		if n := lines.count("link down"); n != 2*(agents-1-16) {
 			t.Errorf("%d ends of links went down without tasks, want those of all but 16 links", n)
+		}
+		if n := lines.count("[INFO] wire: link down"); n != 0 {
+			t.Errorf("%d lines report unused links that were closed, want none above DEBUG", n)
 		}
 		runOnAll(0)
 	})
