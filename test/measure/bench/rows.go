@@ -94,8 +94,8 @@ func noopRow(inFlight int) row {
 	o := func(what string) order { return order{What: what, N: 300_000, InFlight: inFlight} }
 	name := map[int]string{1000: "noop", 10000: "noop10k"}[inFlight]
 	return row{name: name, what: fmt.Sprintf("no-op typed Go function, 2 slots, %d in flight", inFlight), unit: "tasks/s", parties: []party{
-		{"scagent, batch", throughput(open, o("batch"))},
-		{"scagent, calls", throughput(open, o("call"))},
+		{"scagent, batch", throughput(secured, o("batch"))},
+		{"scagent, calls", throughput(secured, o("call"))},
 		{"NATS core, pipelined", throughput(nats, o("batch"))},
 		{"NATS core, calls", throughput(nats, o("call"))},
 	}}
@@ -113,7 +113,7 @@ func latencyRow(which string) row {
 		}
 	}
 	return row{name: "latency-" + which, what: "no-op typed Go function, one at a time, " + which, unit: "µs", less: true, parties: []party{
-		{"scagent", of(open)}, {"NATS core", of(nats)}, {"TCP ping-pong with hops", of(link)},
+		{"scagent", of(secured)}, {"NATS core", of(nats)}, {"TCP ping-pong with hops", of(link)},
 	}}
 }
 
@@ -128,6 +128,6 @@ func securedRow() row {
 func commandRow() row {
 	o := order{What: "command", N: 4000, InFlight: 64}
 	return row{name: "command", what: "/bin/true as a task, 2 slots", unit: "tasks/s", parties: []party{
-		{"scagent", throughput(open, o)}, {"os/exec with pipes", throughput(bare, o)},
+		{"scagent", throughput(secured, o)}, {"os/exec with pipes", throughput(bare, o)},
 	}}
 }
