@@ -90,8 +90,8 @@ suite_release() { GOGC=400 test/suites/release.sh; }
 # The oldest and the newest versions that the packages support.
 suite_versions() {
   local status=0
-  clients_with python=3.9 nodejs=20 joblib=1.2 cloudpickle=2.2 || status=1
-  clients_with python=3.14 nodejs=24 joblib cloudpickle ipython=9 || status=1
+  clients_with python=3.9 nodejs=26 joblib=1.2 cloudpickle=2.2 || status=1
+  clients_with python=3.14 nodejs=26 joblib cloudpickle ipython=9 || status=1
   return $status
 }
 

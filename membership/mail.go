@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/hashicorp/memberlist"
 
 	"github.com/scagent/scagent/membership/internal/guard"
@@ -33,11 +33,11 @@ type mail struct {
 	latest  *memberlist.TransmitLimitedQueue // the last BroadcastLatest message of each member
 	version atomic.Uint64                    // of this node's last BroadcastLatest message
 	inbox   chan userMessage                 // cap maxInbox; if full, new messages are dropped and counted
-	seen    *lru.Cache                       // ids of the last maxSeen broadcasts
+	seen    *lru.Cache[messageID, struct{}]  // ids of the last maxSeen broadcasts
 }
 
 func newMail(p *Pool) *mail {
-	seen, _ := lru.New(maxSeen) // fails only without a size
+	seen, _ := lru.New[messageID, struct{}](maxSeen) // fails only without a size
 	return &mail{
 		pool:   p,
 		queue:  newBroadcastQueue(p),
@@ -67,7 +67,7 @@ func newBroadcastQueue(p *Pool) *memberlist.TransmitLimitedQueue {
 
 // markSeen records the id of a broadcast and reports whether it was new.
 func (m *mail) markSeen(id messageID) bool {
-	seen, _ := m.seen.ContainsOrAdd(id, nil)
+	seen, _ := m.seen.ContainsOrAdd(id, struct{}{})
 	return !seen
 }
 

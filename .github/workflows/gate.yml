@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 45
     # The scripts install Debian's packages, and the tests make network namespaces and cgroups as root.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -24,6 +24,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: chown -R root:root . # git rejects the checkout of another user
       - run: .ci/run

@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - run: sudo apt-get update && sudo apt-get install -y python3-venv python3-cloudpickle
       - run: test/suites/release.sh

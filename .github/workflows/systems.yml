@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: .ci/portable
         shell: bash
       # Root does not need the Local Network permission, which nobody can grant on a runner.

@@ -18,6 +18,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true # otherwise flaws that the standard library has already fixed are reported
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

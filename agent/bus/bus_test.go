@@ -295,7 +295,7 @@ func TestRequestAndCloseDoNotWaitForHangingAnswer(t *testing.T) {
 	})
 }
 
-// docs/reference/events.md: "A node sends at most 32 MB a second, counted once for each receiver;
+// docs/reference/events.md: "A node sends at most 32 MiB a second, counted once for each receiver;
 // beyond that the sender waits".
 func TestSendersWaitAboveRateLimit(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {

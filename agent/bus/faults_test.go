@@ -90,7 +90,7 @@ func TestEventsArriveAfterPartitionHeals(t *testing.T) {
 	})
 }
 
-// docs/reference/events.md: "A node sends at most 32 MB a second, counted once for each receiver".
+// docs/reference/events.md: "A node sends at most 32 MiB a second, counted once for each receiver".
 func TestEventToAllCostsItsSizeForEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestBus(t, "a")

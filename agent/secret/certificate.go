@@ -178,7 +178,7 @@ const maxVerified = 2048
 func (s *Secret) verify(leaf *x509.Certificate) (Peer, error) {
 	key := sha256.Sum256(leaf.Raw)
 	if peer, ok := s.verified.Get(key); ok {
-		return peer.(Peer), nil
+		return peer, nil
 	}
 
 	peer, err := s.checkIssuer(leaf)

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"sync"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 )
 
 const (
@@ -43,7 +43,7 @@ type Secret struct {
 
 	// authorities returns the result of makeAuthorities, which all connections share.
 	authorities func() [2]authority
-	verified    *lru.Cache // the Peer of each certificate that verify has accepted, by its hash
+	verified    *lru.Cache[[sha256.Size]byte, Peer] // the certificates that verify has accepted, by hash
 }
 
 // New returns a new secret.
@@ -57,7 +57,7 @@ func New() *Secret {
 func newSecret(seed []byte) *Secret {
 	s := &Secret{seed: seed}
 	s.authorities = sync.OnceValue(s.makeAuthorities)
-	s.verified, _ = lru.New(maxVerified) // only a size of 0 is an error
+	s.verified, _ = lru.New[[sha256.Size]byte, Peer](maxVerified) // only a size of 0 is an error
 	return s
 }
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"golang.org/x/time/rate"
 
 	"github.com/scagent/scagent/membership"
@@ -28,10 +28,10 @@ const recheckInterval = 30 * time.Second
 type receiver struct {
 	b        *Beacon
 	onLink   func(netip.Addr) bool
-	nodes    *simplelru.LRU // a *lastAnnouncement for each node id; replays of forgotten ones are not detected
-	limit    *rate.Limiter  // for reports
-	maps     *rate.Limiter  // for maps that are decoded
-	conflict bool           // a warning about a duplicate id has been logged
+	nodes    *simplelru.LRU[string, *lastAnnouncement] // by node id; replays of forgotten ones are not detected
+	limit    *rate.Limiter                             // for reports
+	maps     *rate.Limiter                             // for maps that are decoded
+	conflict bool                                      // a warning about a duplicate id has been logged
 }
 
 // lastAnnouncement is the state of a node as of its newest accepted announcement.
@@ -58,7 +58,7 @@ func (l *lastAnnouncement) isOverdue(now time.Time) bool {
 }
 
 func newReceiver(b *Beacon, onLink func(netip.Addr) bool) *receiver {
-	nodes, _ := simplelru.NewLRU(maxRemembered, nil) // fails only without a size
+	nodes, _ := simplelru.NewLRU[string, *lastAnnouncement](maxRemembered, nil) // fails only without a size
 	return &receiver{
 		b:      b,
 		onLink: onLink,
@@ -121,10 +121,7 @@ func (r *receiver) receiveOther(a *announcement, from netip.Addr, addr netip.Add
 	b := r.b
 	now := time.Now()
 
-	var l *lastAnnouncement
-	if last, ok := r.nodes.Get(a.node); ok {
-		l = last.(*lastAnnouncement)
-	}
+	l, _ := r.nodes.Get(a.node)
 	if l != nil && l.supersedes(a, now) {
 		return b.drop(&b.stats.Replayed)
 	}

@@ -28,7 +28,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/scagent/scagent/membership/packet"
 )
@@ -87,8 +87,8 @@ type Sealer struct {
 	counter atomic.Uint64
 
 	mu      sync.Mutex
-	out     keyed          // for sealing
-	senders *simplelru.LRU // a *sender for each sender field
+	out     keyed                            // for sealing
+	senders *simplelru.LRU[[8]byte, *sender] // by the sender field of the header
 }
 
 // sender is the replay state of a node in its newest session.
@@ -98,11 +98,16 @@ type sender struct {
 	counters packet.Window
 }
 
+// isReplay reports whether a packet is from an earlier session, or has been received before.
+func (s *sender) isReplay(session, counter uint64) bool {
+	return session < s.session || session == s.session && s.counters.Seen(counter)
+}
+
 // New returns a Sealer for the node with the given id. session must be larger than in earlier starts. keys is
 // called for each datagram: its first key seals, and any of them opens. It must return quickly and at least
 // one key.
 func New(node string, session uint64, keys func() []Key) *Sealer {
-	senders, _ := simplelru.NewLRU(maxSenders, nil) // fails only without a size
+	senders, _ := simplelru.NewLRU[[8]byte, *sender](maxSenders, nil) // fails only without a size
 	sum := sha256.Sum256([]byte(node))
 	s := &Sealer{
 		sender:  [8]byte(sum[:8]),
@@ -212,12 +217,9 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	var from *sender
-	if known, ok := s.senders.Peek(id); ok {
-		from = known.(*sender)
-		if session < from.session || session == from.session && from.counters.Seen(counter) {
-			return dst, ErrReplayed
-		}
+	from, known := s.senders.Peek(id)
+	if known && from.isReplay(session, counter) {
+		return dst, ErrReplayed
 	}
 	if from == nil || session > from.session {
 		from = &sender{session: session, counters: packet.NewWindow(windowWords)}

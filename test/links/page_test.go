@@ -8,10 +8,9 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 // page is what a Markdown file offers to links, and where its own links lead.
@@ -22,16 +21,16 @@ type page struct {
 
 func parsePage(source []byte) page {
 	var p page
-	root := goldmark.New(goldmark.WithExtensions(extension.Table)).Parser().Parse(text.NewReader(source))
+	root := parser.New(parser.WithExtensions(extension.TableParser)).Parse(source)
 
 	eachNode(root, func(n ast.Node) {
 		switch n := n.(type) {
 		case *ast.Heading:
 			p.addHeading(textOf(n, source))
 		case *ast.Link:
-			p.links = append(p.links, string(n.Destination))
+			p.links = append(p.links, n.Destination.Value(source))
 		case *ast.Image:
-			p.links = append(p.links, string(n.Destination))
+			p.links = append(p.links, n.Destination.Value(source))
 		}
 	})
 	return p
@@ -61,8 +60,11 @@ func anchorRune(r rune) rune {
 func textOf(n ast.Node, source []byte) string {
 	var b bytes.Buffer
 	eachNode(n, func(n ast.Node) {
-		if t, ok := n.(*ast.Text); ok {
-			b.Write(t.Value(source))
+		switch n := n.(type) {
+		case *ast.Text:
+			b.WriteString(n.Value.Value(source))
+		case *ast.CodeSpan:
+			b.WriteString(n.Value.Value(source))
 		}
 	})
 	return b.String()

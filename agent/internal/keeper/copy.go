@@ -1,13 +1,13 @@
 package keeper
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
 
-	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -28,10 +28,10 @@ import (
 const partBytes = 256 << 10
 
 // sendCopy sends a snapshot with its records, and tells Raft the outcome.
-func (r *replica) sendCopy(node string, m raftpb.Message, h *hold) {
+func (r *replica) sendCopy(node string, m *raftpb.Message, h *hold) {
 	body, w := io.Pipe()
 	defer body.Close()
-	r.wg.Go(func() { w.CloseWithError(r.writeCopy(protoio.NewDelimitedWriter(w), &m, h)) })
+	r.wg.Go(func() { w.CloseWithError(r.writeCopy(w, m, h)) })
 
 	outcome := raft.SnapshotFinish
 	if err := r.call(r.ctx, http.MethodPost, node, "copy", body, nil); err != nil {
@@ -40,21 +40,21 @@ func (r *replica) sendCopy(node string, m raftpb.Message, h *hold) {
 	}
 
 	r.post(func() {
-		r.tail.copyEnded(m.To, h, outcome)
-		r.node.ReportSnapshot(m.To, outcome)
+		r.tail.copyEnded(m.GetTo(), h, outcome)
+		r.node.ReportSnapshot(m.GetTo(), outcome)
 	})
 }
 
-func (r *replica) writeCopy(frames protoio.Writer, m *raftpb.Message, h *hold) error {
+func (r *replica) writeCopy(w io.Writer, m *raftpb.Message, h *hold) error {
 	r.awaitApplied()
 	part := []byte{format}
 	flush := func() error {
 		defer func() { part = part[:1] }()
 		h.sentBytes.Add(int64(len(part)))
-		return frames.WriteMsg(&raftpb.Entry{Index: r.current().Index, Data: part})
+		return writeFrame(w, &raftpb.Entry{Index: new(r.current().Index), Data: part})
 	}
 
-	if err := frames.WriteMsg(m); err != nil {
+	if err := writeFrame(w, m); err != nil {
 		return err
 	}
 
@@ -93,13 +93,13 @@ func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
 }
 
 // acceptCopy reads the records that follow a snapshot, and then hands the snapshot to Raft.
-func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reader) error {
+func (r *replica) acceptCopy(node string, m *raftpb.Message, frames *bufio.Reader) error {
 	switch s := r.node.BasicStatus(); {
-	case m.Snapshot == nil || m.To != r.ID:
+	case m.Snapshot == nil || m.GetTo() != r.ID:
 		return errors.New("expected a snapshot for this keeper")
-	case m.Term < s.Term:
+	case m.GetTerm() < s.GetTerm():
 		return errors.New("the sender is no longer the leader")
-	case m.Snapshot.Metadata.Index > s.Commit: // otherwise Raft ignores the snapshot
+	case m.GetSnapshot().GetMetadata().GetIndex() > s.GetCommit(): // otherwise Raft ignores the snapshot
 		if err := r.readCopy(frames); err != nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reade
 }
 
 // readCopy replaces the replica's records with the copy that it reads from frames.
-func (r *replica) readCopy(frames protoio.Reader) error {
+func (r *replica) readCopy(frames *bufio.Reader) error {
 	type key struct {
 		kind journal.Kind
 		id   tasks.ID
@@ -128,8 +128,8 @@ func (r *replica) readCopy(frames protoio.Reader) error {
 
 	st := r.current()
 	for last := false; !last; {
-		var part raftpb.Entry
-		if err := frames.ReadMsg(&part); err != nil {
+		part := &raftpb.Entry{}
+		if err := readFrame(frames, part); err != nil {
 			return fmt.Errorf("the copy is cut off: %w", err)
 		}
 
@@ -139,7 +139,7 @@ func (r *replica) readCopy(frames protoio.Reader) error {
 			return err
 		}
 
-		st.Whole = max(st.Whole, part.Index)
+		st.Whole = max(st.Whole, part.GetIndex())
 		for _, record := range rs {
 			delete(stale, key{record.Kind, record.ID})
 		}

@@ -89,12 +89,12 @@ func (t *Term) roomiestSuccessor(v *view) (best member, free int64) {
 
 // abstain removes this host's vote requests from messages while it is short of disk space, for up
 // to abstainTime. The host still votes for others.
-func (r *replica) abstain(messages []raftpb.Message) []raftpb.Message {
+func (r *replica) abstain(messages []*raftpb.Message) []*raftpb.Message {
 	if r.leader.Load() != raft.None || r.ledAt.IsZero() {
 		r.ledAt = time.Now()
 	}
 
-	asksForVote := func(m raftpb.Message) bool { return m.Type == raftpb.MsgPreVote }
+	asksForVote := func(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgPreVote }
 	if !slices.ContainsFunc(messages, asksForVote) || time.Since(r.ledAt) > abstainTime {
 		return messages
 	}

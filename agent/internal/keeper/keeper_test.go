@@ -167,8 +167,11 @@ func TestNewerEntryStopsKeeperAndLosesNothing(t *testing.T) {
 		last, _ := r.LastIndex()
 		// Only this keeper gets the entry, as if the others could read it.
 		h.cut.Store(true)
-		m := raftpb.Message{Type: raftpb.MsgApp, From: leader.replica().ID, To: r.ID, Term: term.number, LogTerm: term.number, Index: last, Commit: last + 1,
-			Entries: []raftpb.Entry{{Term: term.number, Index: last + 1, Data: []byte{format + 1, 1, 2, 3}}}}
+		m := &raftpb.Message{
+			Type: new(raftpb.MsgApp), From: new(leader.replica().ID), To: new(r.ID),
+			Term: new(term.number), LogTerm: new(term.number), Index: new(last), Commit: new(last + 1),
+			Entries: []*raftpb.Entry{{Term: new(term.number), Index: new(last + 1), Data: []byte{format + 1, 1, 2, 3}}},
+		}
 		r.post(func() { r.step(leader.Node, m) })
 		for _, when := range []string{"at first", "after a restart"} {
 			time.Sleep(time.Second)

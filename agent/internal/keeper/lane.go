@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
@@ -38,7 +38,7 @@ type peer struct {
 type lane struct {
 	r     *replica
 	node  string
-	queue chan raftpb.Message
+	queue chan *raftpb.Message
 	rate  int // assumed bytes per second; only the deliver goroutine uses it
 
 	mu       sync.Mutex           // guards the fields below
@@ -50,7 +50,9 @@ type lane struct {
 // appendKey identifies the place in a log at which a message appends entries.
 type appendKey struct{ to, term, index uint64 }
 
-func keyOf(m *raftpb.Message) appendKey { return appendKey{m.To, m.Term, m.Index} }
+func keyOf(m *raftpb.Message) appendKey {
+	return appendKey{m.GetTo(), m.GetTerm(), m.GetIndex()}
+}
 
 // laneFor returns the lane on which to send m to node. It must be called from the replica's run
 // goroutine.
@@ -61,7 +63,7 @@ func (r *replica) laneFor(node string, m *raftpb.Message) *lane {
 		r.peers[node] = p
 	}
 
-	if m.Type == raftpb.MsgApp {
+	if m.GetType() == raftpb.MsgApp {
 		return p.entries
 	}
 	return p.control
@@ -71,7 +73,7 @@ func (r *replica) startLane(node string) *lane {
 	l := &lane{
 		r:       r,
 		node:    node,
-		queue:   make(chan raftpb.Message, maxQueuedMessages),
+		queue:   make(chan *raftpb.Message, maxQueuedMessages),
 		rate:    slowRate,
 		pending: map[appendKey]bool{},
 	}
@@ -82,29 +84,29 @@ func (r *replica) startLane(node string) *lane {
 // add queues m, unless it repeats entries that are already queued or in flight. While Raft probes a
 // follower, it resends the entries after each heartbeat response, which would fill a slow link with
 // duplicates.
-func (l *lane) add(m raftpb.Message) {
+func (l *lane) add(m *raftpb.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	hasEntries := len(m.Entries) > 0
-	if hasEntries && l.pending[keyOf(&m)] {
+	if hasEntries && l.pending[keyOf(m)] {
 		return
 	}
 
 	queued := wake.TryPut(l.queue, m)
 	if queued && hasEntries {
-		l.pending[keyOf(&m)] = true
+		l.pending[keyOf(m)] = true
 	}
 }
 
 // release marks the entries in batch as no longer in flight, so that add accepts them again.
-func (l *lane) release(batch []raftpb.Message) {
+func (l *lane) release(batch []*raftpb.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	for i := range batch {
-		if len(batch[i].Entries) > 0 {
-			delete(l.pending, keyOf(&batch[i]))
+	for _, m := range batch {
+		if len(m.Entries) > 0 {
+			delete(l.pending, keyOf(m))
 		}
 	}
 }
@@ -112,7 +114,7 @@ func (l *lane) release(batch []raftpb.Message) {
 // deliver sends the messages until the replica is closed.
 func (l *lane) deliver() {
 	for {
-		var first raftpb.Message
+		var first *raftpb.Message
 		select {
 		case first = <-l.queue:
 		case <-l.r.ctx.Done():
@@ -123,36 +125,35 @@ func (l *lane) deliver() {
 		err := l.post(batch)
 		l.release(batch)
 
-		if err != nil && first.Type == raftpb.MsgApp {
+		if err != nil && first.GetType() == raftpb.MsgApp {
 			l.dropQueued() // the follower would reject entries after a gap
-			l.r.post(func() { l.r.node.ReportUnreachable(first.To) })
+			l.r.post(func() { l.r.node.ReportUnreachable(first.GetTo()) })
 		}
 	}
 }
 
 // fillBatch returns a message and those that have queued up behind it, as many as fit into one request.
-func (l *lane) fillBatch(first raftpb.Message) []raftpb.Message {
-	batch := []raftpb.Message{first}
-	for size := first.Size(); len(l.queue) > 0 && size < maxEntryBytes; {
+func (l *lane) fillBatch(first *raftpb.Message) []*raftpb.Message {
+	batch := []*raftpb.Message{first}
+	for size := proto.Size(first); len(l.queue) > 0 && size < maxEntryBytes; {
 		m := <-l.queue
 		batch = append(batch, m)
-		size += m.Size()
+		size += proto.Size(m)
 	}
 	return batch
 }
 
 func (l *lane) dropQueued() {
 	for range len(l.queue) {
-		l.release([]raftpb.Message{<-l.queue})
+		l.release([]*raftpb.Message{<-l.queue})
 	}
 }
 
 // post sends messages in one request.
-func (l *lane) post(batch []raftpb.Message) error {
+func (l *lane) post(batch []*raftpb.Message) error {
 	var body bytes.Buffer
-	frames := protoio.NewDelimitedWriter(&body)
-	for i := range batch {
-		frames.WriteMsg(&batch[i]) // messages of Raft always marshal
+	for _, m := range batch {
+		writeFrame(&body, m) // messages of Raft always marshal
 	}
 
 	size := body.Len()

@@ -186,7 +186,7 @@ func (k *Keeper) begin(s Settings) error {
 		position: position{
 			Index:    1,
 			Term:     1,
-			Conf:     raftpb.ConfState{Voters: []uint64{first.ID}},
+			Conf:     conf{Voters: []uint64{first.ID}},
 			Members:  []member{first},
 			Settings: s,
 		},
@@ -283,15 +283,15 @@ func (s *storage) recover(self Host) error {
 
 	st := s.current()
 	for _, e := range entries {
-		rs := []journal.Record{{Kind: kindEntry, ID: entryID(e.Index)}}
-		if e.Type == raftpb.EntryNormal {
+		rs := []journal.Record{{Kind: kindEntry, ID: entryID(e.GetIndex())}}
+		if e.GetType() == raftpb.EntryNormal {
 			if rs, err = st.applyRecords(rs, e.Data); err != nil {
 				return err
 			}
 		}
 
-		st.Index = e.Index
-		st.Term = e.Term
+		st.Index = e.GetIndex()
+		st.Term = e.GetTerm()
 		if err := <-s.setState(st, rs...); err != nil {
 			return err
 		}
@@ -300,7 +300,7 @@ func (s *storage) recover(self Host) error {
 	now := time.Now().UnixMilli() // if two survivors recover, the later one wins, and they do not remove each other
 	st.Epoch = max(st.Epoch+1, uint64(now))
 	st.Boot = max(st.Boot, now) + recoveredBoot
-	st.Conf = raftpb.ConfState{Voters: []uint64{st.ID}}
+	st.Conf = conf{Voters: []uint64{st.ID}}
 	st.Members = []member{{st.ID, self}}
 	st.Wanted = []Host{self}
 	return <-s.setState(st)

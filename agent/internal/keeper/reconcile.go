@@ -105,7 +105,7 @@ func (t *Term) takeStep(v *view) error {
 	}
 
 	if changes := v.changesTo(target); len(changes) > 0 {
-		return t.change(raftpb.ConfChangeV2{Changes: changes})
+		return t.change(&raftpb.ConfChangeV2{Changes: changes})
 	}
 	return t.dismiss(v)
 }
@@ -119,29 +119,34 @@ func (t *Term) adopt(v *view, h Host) error {
 
 	t.r.log().Info("keeper: adding a keeper", logs.Quoted("name", h.Name))
 	b, _ := json.Marshal(m) // cannot fail for these fields
-	return t.change(raftpb.ConfChangeV2{
+	return t.change(&raftpb.ConfChangeV2{
 		Context: b,
-		Changes: []raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeAddLearnerNode, NodeID: m.ID}},
+		Changes: []*raftpb.ConfChangeSingle{m.change(raftpb.ConfChangeAddLearnerNode)},
 	})
+}
+
+// change returns a change of the Raft configuration that applies to m.
+func (m member) change(kind raftpb.ConfChangeType) *raftpb.ConfChangeSingle {
+	return &raftpb.ConfChangeSingle{Type: &kind, NodeId: &m.ID}
 }
 
 // changesTo returns the Raft configuration changes that make target the only members, all of them
 // voters. It returns none until every new voter, and a majority of target, is fully up to date.
-func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
+func (v *view) changesTo(target []uint64) (changes []*raftpb.ConfChangeSingle) {
 	complete := func(id uint64) bool { return v.deficiency(v.member(id).Host) == "" }
 	for _, m := range v.Members {
 		switch {
 		case !slices.Contains(target, m.ID):
-			changes = append(changes, raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode, NodeID: m.ID})
+			changes = append(changes, m.change(raftpb.ConfChangeRemoveNode))
 		case slices.Contains(v.Conf.Voters, m.ID):
 		case !complete(m.ID):
 			return nil
 		default:
-			changes = append(changes, raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddNode, NodeID: m.ID})
+			changes = append(changes, m.change(raftpb.ConfChangeAddNode))
 		}
 	}
 
-	next := position{Conf: raftpb.ConfState{Voters: target}}
+	next := position{Conf: conf{Voters: target}}
 	if !next.majority(complete) {
 		return nil
 	}
@@ -149,7 +154,7 @@ func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
 }
 
 // change proposes a change of the members, and returns when it is applied or dropped.
-func (t *Term) change(c raftpb.ConfChangeV2) error {
+func (t *Term) change(c *raftpb.ConfChangeV2) error {
 	err := t.r.do(func() error {
 		if t.r.term.Load() != t {
 			return ErrDeposed

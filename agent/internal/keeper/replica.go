@@ -19,6 +19,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/secret"
@@ -235,7 +236,7 @@ func (r *replica) advance() error {
 
 	rd := r.node.Ready()
 	rd.Messages = r.abstain(rd.Messages)
-	isAppend := func(m raftpb.Message) bool { return m.Type == raftpb.MsgApp }
+	isAppend := func(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgApp }
 	for _, m := range rd.Messages {
 		if isAppend(m) { // the others write while the leader does (Ongaro, "Consensus", 2014, section 10.2.1)
 			r.send(m)
@@ -282,7 +283,7 @@ func (r *replica) followRole() {
 	leads := s.RaftState == raft.StateLeader
 
 	t := r.term.Load()
-	isOver := t != nil && (!leads || t.number != s.Term || t.ctx.Err() != nil)
+	isOver := t != nil && (!leads || t.number != s.GetTerm() || t.ctx.Err() != nil)
 	if isOver {
 		r.log().Info("keeper: this host is no longer the leader")
 		r.stepDown()
@@ -290,8 +291,8 @@ func (r *replica) followRole() {
 	}
 
 	if t == nil && leads {
-		r.log().Info("keeper: this host is now the leader", "term", s.Term)
-		t = newTerm(r, s.Term)
+		r.log().Info("keeper: this host is now the leader", "term", s.GetTerm())
+		t = newTerm(r, s.GetTerm())
 		r.term.Store(t)
 		r.wg.Go(t.lead)
 	}
@@ -304,32 +305,32 @@ func (r *replica) stepDown() {
 }
 
 // apply hands committed entries to the journal.
-func (r *replica) apply(entries []raftpb.Entry) error {
+func (r *replica) apply(entries []*raftpb.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
 
 	st := r.current()
-	rs := removeEntries(nil, st.Index, entries[len(entries)-1].Index)
+	rs := removeEntries(nil, st.Index, entries[len(entries)-1].GetIndex())
 	for _, e := range entries {
 		var err error
-		if e.Type == raftpb.EntryConfChangeV2 {
+		if e.GetType() == raftpb.EntryConfChangeV2 {
 			err = r.applyConf(&st.position, e.Data)
 		} else {
 			rs, err = st.applyRecords(rs, e.Data)
 		}
 		if err != nil {
-			return fmt.Errorf("entry %d: %w", e.Index, err)
+			return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
 		}
-		st.Index = e.Index
-		st.Term = e.Term
+		st.Index = e.GetIndex()
+		st.Term = e.GetTerm()
 	}
 
 	r.files.apply(rs)
 	r.setStateLater(st, rs...)
 
-	for i := range entries {
-		r.tail.count(&entries[i])
+	for _, e := range entries {
+		r.tail.count(e)
 	}
 	r.trimTail() // after the state, which is the snapshot for dropped entries
 
@@ -358,8 +359,8 @@ func (p *position) applyRecords(rs []journal.Record, data []byte) ([]journal.Rec
 // applyConf applies a change of the Raft members. If the change adds a member, its Context field
 // describes that member.
 func (r *replica) applyConf(p *position, data []byte) error {
-	var change raftpb.ConfChangeV2
-	if err := change.Unmarshal(data); err != nil {
+	change := &raftpb.ConfChangeV2{}
+	if err := proto.Unmarshal(data, change); err != nil {
 		return err
 	}
 
@@ -371,7 +372,7 @@ func (r *replica) applyConf(p *position, data []byte) error {
 		}
 	}
 
-	p.Conf = *r.node.ApplyConfChange(change)
+	p.Conf = confOf(r.node.ApplyConfChange(change))
 	ids := slices.Concat(p.Conf.Voters, p.Conf.VotersOutgoing, p.Conf.Learners)
 	p.Members = slices.DeleteFunc(members, func(m member) bool { return !slices.Contains(ids, m.ID) })
 	return nil
@@ -385,26 +386,26 @@ func (r *replica) endIfUnwanted() {
 }
 
 // step passes a message from node to Raft.
-func (r *replica) step(node string, m raftpb.Message) {
-	if m.To != r.ID || r.ctx.Err() != nil {
+func (r *replica) step(node string, m *raftpb.Message) {
+	if m.GetTo() != r.ID || r.ctx.Err() != nil {
 		return
 	}
 
 	// The leader only tells us to commit entries that we have confirmed in its term. If we lack
 	// them, this replica has lost state, and could also vote twice.
 	last, _ := r.LastIndex()
-	hasForgotten := m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term)
-	if m.Type == raftpb.MsgHeartbeat && hasForgotten {
+	hasForgotten := m.GetCommit() > 0 && (m.GetCommit() > last || m.GetTerm() > r.vote.GetTerm())
+	if m.GetType() == raftpb.MsgHeartbeat && hasForgotten {
 		r.fail(errors.New("its copy went back to an earlier state, as if restored from a backup"))
 		r.retireRestored(r)
 		return
 	}
 
-	switch m.Type {
+	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp:
 		r.inUse.Store(true)
 	}
 
-	r.senders[m.From] = node
+	r.senders[m.GetFrom()] = node
 	r.node.Step(m) // an error means that the sender is no member, or that the message is for the leader
 }

@@ -55,6 +55,6 @@ func (k *Keeper) recoverSalvaged(s *storage) error {
 	if err := s.recover(k.cfg.Self); err != nil {
 		return err
 	}
-	s.vote.Commit = min(s.vote.Commit, s.current().Index) // the last entries may be lost
+	s.vote.Commit = new(min(s.vote.GetCommit(), s.current().Index)) // the last entries may be lost
 	return journal.AcceptSalvaged(k.journalDir())
 }

@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -50,10 +51,39 @@ type member struct {
 	Host
 }
 
+// conf is a raftpb.ConfState that may be copied. Its JSON form is part of the stored state.
+type conf struct {
+	Voters         []uint64 `json:"voters,omitempty"`
+	Learners       []uint64 `json:"learners,omitempty"`
+	VotersOutgoing []uint64 `json:"voters_outgoing,omitempty"`
+	LearnersNext   []uint64 `json:"learners_next,omitempty"`
+	AutoLeave      bool     `json:"auto_leave"`
+}
+
+func confOf(s *raftpb.ConfState) conf {
+	return conf{
+		Voters:         s.Voters,
+		Learners:       s.Learners,
+		VotersOutgoing: s.VotersOutgoing,
+		LearnersNext:   s.LearnersNext,
+		AutoLeave:      s.GetAutoLeave(),
+	}
+}
+
+func (c conf) forRaft() *raftpb.ConfState {
+	return &raftpb.ConfState{
+		Voters:         c.Voters,
+		Learners:       c.Learners,
+		VotersOutgoing: c.VotersOutgoing,
+		LearnersNext:   c.LearnersNext,
+		AutoLeave:      &c.AutoLeave,
+	}
+}
+
 // position describes the replica after an entry of the log. It is the data of a snapshot of Raft.
 type position struct {
 	Index, Term uint64
-	Conf        raftpb.ConfState
+	Conf        conf
 	Members     []member // the members in Conf, newest last
 	Settings
 }
@@ -108,7 +138,7 @@ type storage struct {
 	*raft.MemoryStorage
 	journal *journal.Journal
 	stop    func(error) // stops the replica
-	vote    raftpb.HardState
+	vote    *raftpb.HardState
 	savedAt time.Time // when the last entry was saved
 
 	mu      sync.Mutex // guards the fields below
@@ -121,6 +151,7 @@ func newStorage(j *journal.Journal, stop func(error)) (*storage, error) {
 		MemoryStorage: raft.NewMemoryStorage(),
 		journal:       j,
 		stop:          stop,
+		vote:          &raftpb.HardState{},
 		applied:       make(chan struct{}),
 	}
 	close(s.applied)
@@ -133,7 +164,7 @@ func newStorage(j *journal.Journal, stop func(error)) (*storage, error) {
 		b, err = j.Get(kindVote, tasks.ID{})
 	}
 	if err == nil {
-		err = s.vote.Unmarshal(b)
+		err = proto.Unmarshal(b, s.vote)
 	}
 	if errors.Is(err, journal.ErrNone) {
 		err = nil
@@ -198,10 +229,10 @@ func (s *storage) flushIfIdle() {
 }
 
 // storedEntries returns the entries in the journal.
-func (s *storage) storedEntries() (entries []raftpb.Entry, err error) {
+func (s *storage) storedEntries() (entries []*raftpb.Entry, err error) {
 	err = s.journal.Scan(kindEntry, tasks.ID{}, func(_ tasks.ID, b []byte) error {
-		var e raftpb.Entry
-		err := e.Unmarshal(b)
+		e := &raftpb.Entry{}
+		err := proto.Unmarshal(b, e)
 		entries = append(entries, e)
 		return err
 	})
@@ -224,21 +255,24 @@ func (s *storage) load() error {
 		return err
 	}
 
-	s.vote.Term = max(s.vote.Term, st.Term)
-	s.vote.Commit = max(s.vote.Commit, st.Index)
+	s.vote.Term = new(max(s.vote.GetTerm(), st.Term))
+	s.vote.Commit = new(max(s.vote.GetCommit(), st.Index))
 	return errors.Join(s.Append(entries), s.SetHardState(s.vote))
 }
 
 // Snapshot implements raft.Storage. The snapshot contains only the position. sendCopy adds the
 // records when the message is sent.
-func (s *storage) Snapshot() (raftpb.Snapshot, error) {
+func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	st := s.current()
 	return st.snapshot(), nil
 }
 
-func (p *position) snapshot() raftpb.Snapshot {
+func (p *position) snapshot() *raftpb.Snapshot {
 	b, _ := json.Marshal(p) // cannot fail for these fields
-	return raftpb.Snapshot{Data: b, Metadata: raftpb.SnapshotMetadata{Index: p.Index, Term: p.Term, ConfState: p.Conf}}
+	return &raftpb.Snapshot{
+		Data:     b,
+		Metadata: &raftpb.SnapshotMetadata{Index: new(p.Index), Term: new(p.Term), ConfState: p.Conf.forRaft()},
+	}
 }
 
 // entryID returns the ID of the record of an entry.
@@ -269,15 +303,15 @@ func (s *storage) save(rd *raft.Ready) error {
 		return nil
 	}
 
-	vote, _ := s.vote.Marshal() // messages of Raft always marshal
+	vote, _ := proto.Marshal(s.vote) // messages of Raft always marshal
 	rs := []journal.Record{{Kind: kindVote, Value: vote}}
-	for i := range rd.Entries {
-		b, _ := rd.Entries[i].Marshal()
-		rs = append(rs, journal.Record{Kind: kindEntry, ID: entryID(rd.Entries[i].Index), Value: b})
+	for _, e := range rd.Entries {
+		b, _ := proto.Marshal(e)
+		rs = append(rs, journal.Record{Kind: kindEntry, ID: entryID(e.GetIndex()), Value: b})
 	}
 	if n := len(rd.Entries); n > 0 { // they may replace a longer log
 		last, _ := s.LastIndex()
-		rs = removeEntries(rs, rd.Entries[n-1].Index, last)
+		rs = removeEntries(rs, rd.Entries[n-1].GetIndex(), last)
 	}
 
 	result := make(chan error, 1)
@@ -290,7 +324,7 @@ func (s *storage) save(rd *raft.Ready) error {
 }
 
 // saveSnapshot replaces the log by a snapshot whose records have arrived.
-func (s *storage) saveSnapshot(snap raftpb.Snapshot) error {
+func (s *storage) saveSnapshot(snap *raftpb.Snapshot) error {
 	st := s.current()
 	last, _ := s.LastIndex()
 	rs := removeEntries(nil, st.Index, last)

@@ -53,7 +53,7 @@ type hold struct {
 func (t *tail) count(e *raftpb.Entry) {
 	t.bytes += max(len(e.Data), minEntryBytes)
 	if t.bytes >= segmentBytes {
-		t.segments = append(t.segments, e.Index)
+		t.segments = append(t.segments, e.GetIndex())
 		t.bytes = 0
 	}
 }
@@ -64,8 +64,8 @@ func (t *tail) holdFor(m *raftpb.Message) *hold {
 		t.holds = map[uint64]*hold{}
 	}
 
-	h := &hold{index: m.Snapshot.Metadata.Index}
-	t.holds[m.To] = h
+	h := &hold{index: m.GetSnapshot().GetMetadata().GetIndex()}
+	t.holds[m.GetTo()] = h
 	return h
 }
 

@@ -245,13 +245,13 @@ func (t *Term) propose() {
 }
 
 // committed reports the writes of entries that were applied.
-func (t *Term) committed(entries []raftpb.Entry) {
+func (t *Term) committed(entries []*raftpb.Entry) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	for _, e := range entries {
-		ofThisTerm := e.Term == t.number && e.Index > t.after
-		hasWrites := e.Type == raftpb.EntryNormal && len(e.Data) > 0
+		ofThisTerm := e.GetTerm() == t.number && e.GetIndex() > t.after
+		hasWrites := e.GetType() == raftpb.EntryNormal && len(e.Data) > 0
 		if !t.aborted && ofThisTerm && hasWrites {
 			t.noteUnwrittenLocked(t.proposed[0])
 			t.reportLocked(nil, t.proposed[0]...)

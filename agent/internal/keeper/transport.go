@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -15,8 +16,9 @@ import (
 	"strconv"
 	"time"
 
-	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protodelim"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
@@ -155,20 +157,30 @@ func (r *replica) call(ctx context.Context, method, node, route string, in, out 
 	return r.keepers.Call(ctx, method, node, Path+route, in, out)
 }
 
-// A body with messages or a copy is a sequence of frames: a uvarint, and that many bytes of a protocol buffer.
+// writeFrame appends m to a body with messages or a copy. Such a body is a sequence of frames: a
+// uvarint, and that many bytes of a protocol buffer.
+func writeFrame(w io.Writer, m proto.Message) error {
+	_, err := protodelim.MarshalTo(w, m)
+	return err
+}
+
+// readFrame reads the next frame into m. It returns io.EOF after the last one.
+func readFrame(frames *bufio.Reader, m proto.Message) error {
+	return protodelim.UnmarshalOptions{MaxSize: maxFrameBytes}.UnmarshalFrom(frames, m)
+}
 
 // send queues a message of Raft.
-func (r *replica) send(m raftpb.Message) {
+func (r *replica) send(m *raftpb.Message) {
 	st := r.current()
-	node := cmp.Or(st.member(m.To).Node, r.senders[m.To])
+	node := cmp.Or(st.member(m.GetTo()).Node, r.senders[m.GetTo()])
 	switch {
 	case node == "" || node == r.cfg.Self.Node: // addressed to an unknown node, or to this host's former replica
 		return
-	case m.Type == raftpb.MsgSnap:
-		h := r.tail.holdFor(&m)
+	case m.GetType() == raftpb.MsgSnap:
+		h := r.tail.holdFor(m)
 		r.wg.Go(func() { r.sendCopy(node, m, h) })
 	default:
-		r.laneFor(node, &m).add(m)
+		r.laneFor(node, m).add(m)
 	}
 }
 
@@ -183,16 +195,16 @@ func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error 
 		control: http.NewResponseController(w),
 		limit:   silenceLimit + r.travelTime(node),
 	}
-	frames := protoio.NewDelimitedReader(body, maxFrameBytes)
+	frames := bufio.NewReader(body)
 
 	for {
-		var m raftpb.Message
-		switch err := frames.ReadMsg(&m); {
+		m := &raftpb.Message{}
+		switch err := readFrame(frames, m); {
 		case err == io.EOF:
 			return nil
 		case err != nil:
 			return err
-		case m.Type == raftpb.MsgSnap:
+		case m.GetType() == raftpb.MsgSnap:
 			return r.do(func() error { return r.acceptCopy(node, m, frames) })
 		}
 
@@ -203,7 +215,7 @@ func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error 
 }
 
 // receive queues a message for Raft. It fails if the replica stays busy, as it does during a long copy.
-func (r *replica) receive(node string, m raftpb.Message) error {
+func (r *replica) receive(node string, m *raftpb.Message) error {
 	select {
 	case r.work <- func() { r.step(node, m) }:
 		return nil

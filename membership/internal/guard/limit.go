@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/time/rate"
 )
 
@@ -22,11 +22,11 @@ const (
 type Limiter struct {
 	total *rate.Limiter
 
-	sources *lru.Cache // a *rate.Limiter for each address
+	sources *lru.Cache[netip.AddrPort, *rate.Limiter]
 }
 
 func NewLimiter() *Limiter {
-	sources, _ := lru.New(maxSources) // fails only without a size
+	sources, _ := lru.New[netip.AddrPort, *rate.Limiter](maxSources) // fails only without a size
 	return &Limiter{total: rate.NewLimiter(totalRate, totalBurst), sources: sources}
 }
 
@@ -39,7 +39,7 @@ func (l *Limiter) Allow(from netip.AddrPort, now time.Time) error {
 	}
 
 	// The source's own limit comes first, so that its excess does not use up the total.
-	if !source.(*rate.Limiter).AllowN(now, 1) {
+	if !source.AllowN(now, 1) {
 		return ReasonRate
 	}
 	if !l.total.AllowN(now, 1) {

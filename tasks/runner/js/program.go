@@ -126,7 +126,8 @@ func parse(text string) (*ast.Program, *SyntaxError) {
 
 	var list parser.ErrorList
 	if errors.As(err, &list) && len(list) > 0 {
-		return nil, at(list[0].Position, list[0].Message)
+		first := list[0]
+		return nil, at(first.File.Position(first.Offset), first.Message)
 	}
 	return nil, at(file.Position{Line: 1, Column: 1}, err.Error())
 }

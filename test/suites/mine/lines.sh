@@ -111,7 +111,7 @@ download() {
   command -v micromamba >/dev/null || die "the lines conda and node need micromamba"
 
   micromamba create -q -y -p "$conda_env" -c conda-forge python=3.12 pillow || return
-  micromamba create -q -y -p "$tmp/node" -c conda-forge nodejs=22 || return
+  micromamba create -q -y -p "$tmp/node" -c conda-forge nodejs=26 || return
 
   node=$home/.nvm/versions/node/$("$tmp/node/bin/node" --version) || return
   mkdir -p "$node/bin"

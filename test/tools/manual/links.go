@@ -7,9 +7,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 // inlineLink captures the text and the destination of a link. It also matches code such as f[T](x).
@@ -36,19 +35,19 @@ func replaceSourceLinks(page string, content []byte) []byte {
 // linkedFiles returns the path in the checkout for the destination of each link or picture that leads to another file.
 func linkedFiles(page string, content []byte) map[string]string {
 	files := map[string]string{}
-	add := func(destination []byte) {
-		if u, err := url.Parse(string(destination)); err == nil && u.Scheme == "" && u.Path != "" {
-			files[string(destination)] = path.Join(path.Dir(page), u.Path)
+	add := func(destination string) {
+		if u, err := url.Parse(destination); err == nil && u.Scheme == "" && u.Path != "" {
+			files[destination] = path.Join(path.Dir(page), u.Path)
 		}
 	}
 
-	root := goldmark.DefaultParser().Parse(text.NewReader(content))
+	root := parser.New().Parse(content)
 	_ = ast.Walk(root, func(n ast.Node, _ bool) (ast.WalkStatus, error) { // only this function could return an error
 		switch n := n.(type) {
 		case *ast.Link:
-			add(n.Destination)
+			add(n.Destination.Str(content))
 		case *ast.Image:
-			add(n.Destination)
+			add(n.Destination.Str(content))
 		}
 		return ast.WalkContinue, nil
 	})
