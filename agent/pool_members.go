@@ -294,8 +294,7 @@ func (a *Agent) JoinError() error {
 			continue
 		}
 
-		var rejected *membership.NotAllowedError
-		if errors.As(f.Err, &rejected) {
+		if rejected, ok := errors.AsType[*membership.NotAllowedError](f.Err); ok {
 			return fmt.Errorf("can't join %s: %w", f.Seed, rejected)
 		}
 

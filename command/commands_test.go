@@ -20,7 +20,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 				!strings.Contains(out, "\nExit status: ") || !strings.Contains(out, "\nExample:\n") {
 				t.Errorf("scagent %s %s = %d\nstdout: %s\nstderr: %s", c.name, flag, status, out, env.Err.String())
 			}
-			for _, line := range strings.Split(out, "\n") {
+			for line := range strings.SplitSeq(out, "\n") {
 				if len([]rune(line)) > 120 {
 					t.Errorf("scagent %s -h has a line of more than 120 characters: %s", c.name, line)
 				}

@@ -27,7 +27,7 @@ func TestHelpOnWordLeadsSomewhere(t *testing.T) {
 
 func TestPagesOfWordsExist(t *testing.T) {
 	for _, p := range pagesOfWords {
-		for _, page := range strings.Fields(p.pages) {
+		for page := range strings.FieldsSeq(p.pages) {
 			if titleOf(page) == "" {
 				t.Errorf("%q leads to the page %q, which doesn't exist", p.words, page)
 			}

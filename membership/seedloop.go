@@ -118,8 +118,7 @@ func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
 		return
 	}
 
-	var rejected *NotAllowedError
-	if errors.As(err, &rejected) {
+	if rejected, ok := errors.AsType[*NotAllowedError](err); ok {
 		p.log.Warn("membership: can't join: "+rejected.Error(), quoted("seed", sd.text))
 		return
 	}

@@ -141,8 +141,7 @@ var sentinels = []struct {
 // Otherwise the result has err's text and the code of the sentinel error that err wraps, or
 // CodeInternal if there is none.
 func ErrorOf(err error) *Error {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		if e.Status < 400 {
 			withStatus := *e
 			withStatus.Status = http.StatusInternalServerError
@@ -151,8 +150,7 @@ func ErrorOf(err error) *Error {
 		return e
 	}
 
-	var large *http.MaxBytesError
-	if errors.As(err, &large) {
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &Error{Code: CodeTooLarge, Message: fmt.Sprintf("the body is larger than %d bytes; hint: upload large files with PUT /v1/blobs", large.Limit),
 			Status: http.StatusRequestEntityTooLarge}
 	}

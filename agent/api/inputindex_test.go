@@ -9,7 +9,7 @@ import (
 
 func TestNameSelectsItsInputsInTheirOrder(t *testing.T) {
 	var inputs []tasks.Input
-	for _, name := range strings.Fields("a/z a.txt b ./a/b/c a a0") {
+	for name := range strings.FieldsSeq("a/z a.txt b ./a/b/c a a0") {
 		inputs = append(inputs, tasks.Input{Name: name})
 	}
 

@@ -159,8 +159,7 @@ func (e *NoAnswerError) Unwrap() error { return e.Err }
 
 // notReached explains why a connection could not be opened.
 func notReached(addr string, err error) error {
-	var sys *os.SyscallError
-	if errors.As(err, &sys) {
+	if sys, ok := errors.AsType[*os.SyscallError](err); ok {
 		err = sys.Err // without the name of the system call
 	}
 

@@ -35,8 +35,7 @@ func (c *Client) Forward(ctx context.Context, id tasks.ID, port int) (*Forwardin
 func (f *Forwarding) Carry(local net.Conn) error {
 	err := f.conn.Open().Join(f.ctx, local)
 
-	var refusal duplex.Refusal
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[duplex.Refusal](err); ok {
 		return refusal
 	}
 

@@ -171,8 +171,7 @@ func (c *Client) failed(ctx context.Context, err error) error {
 		return denied
 	}
 
-	var urlErr *url.Error
-	if errors.As(err, &urlErr) {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		err = urlErr.Err
 	}
 	return fmt.Errorf("the agent at %s %w: %w", c.addr, ErrHungUp, err)

@@ -130,8 +130,7 @@ func (h *Home) takeNumbered(o *Options) error {
 	// number are free.
 	for n := 1; n <= maxN; n++ {
 		err := h.takeWithNumber(o, base, n, numbers)
-		var queue *queueError
-		if errors.As(err, &queue) {
+		if _, ok := errors.AsType[*queueError](err); ok {
 			h.Passed = append(h.Passed, err)
 		} else if !inUse(err) {
 			return err
@@ -314,8 +313,7 @@ func Temporary(parent string) (*Home, error) {
 // Cause strips the path from a *fs.PathError, for messages that already mention it. It returns
 // other errors unchanged.
 func Cause(err error) error {
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		return pathErr.Err
 	}
 	return err

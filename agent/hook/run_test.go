@@ -143,7 +143,7 @@ func TestMaxRunningLimitsCommands(t *testing.T) {
 	f.emit(api.Event{Event: "a"})
 	f.awaitLog(`text="done"`, 5)
 	at, most := 0, 0
-	for _, c := range strings.Fields(f.read("seen")) {
+	for c := range strings.FieldsSeq(f.read("seen")) {
 		if c == "+" {
 			at++
 		} else {

@@ -93,7 +93,7 @@ func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 	}
 
 	fields := map[string]string{}
-	for _, f := range strings.Split(rest, ",") {
+	for f := range strings.SplitSeq(rest, ",") {
 		name, value, _ := strings.Cut(strings.TrimSpace(f), "=")
 		if _, twice := fields[name]; twice || len(fields) > 8 {
 			return errHeader

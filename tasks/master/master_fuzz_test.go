@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -66,12 +67,7 @@ func (n *fakeWorker) Reattach(*wire.Link, []wire.Held)              {}
 func (n *fakeWorker) has(k wire.Key) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, g := range n.given {
-		if g == k {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(n.given, k)
 }
 
 // changed is Config.Changed of the master.

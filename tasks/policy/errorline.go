@@ -20,8 +20,7 @@ func decode(b []byte, p *Policy) (*json.Decoder, error) {
 // errorLine returns the number of the line in b that caused err, an error from decode, or 0 if it
 // is unknown.
 func errorLine(b []byte, err error) int {
-	var wrongType *json.UnmarshalTypeError
-	if errors.As(err, &wrongType) {
+	if wrongType, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return text.Line(b, int(wrongType.Offset)-1)
 	}
 

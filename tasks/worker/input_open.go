@@ -26,8 +26,7 @@ func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.Rea
 		return r, err
 	}
 
-	var missing *tasks.TempError
-	if errors.As(err, &missing) {
+	if missing, ok := errors.AsType[*tasks.TempError](err); ok {
 		a.missingTemp.Store(missing)
 	}
 

@@ -195,7 +195,7 @@ func certificatesOf(heard string) string { return heard + ".certificates" }
 
 // fieldsOf returns the key=value pairs of a line of the log.
 func fieldsOf(line string) (all [][2]string) {
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		if k, v, ok := strings.Cut(w, "="); ok {
 			all = append(all, [2]string{k, v})
 		}

@@ -33,8 +33,7 @@ func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
 func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
 	var data json.RawMessage
 	err := h.decode(w, r, maxDataBody, &data, "")
-	var large *http.MaxBytesError
-	if errors.As(err, &large) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &api.Error{Code: api.CodeDataTooLarge, Message: "the data is larger than 1 MiB; hint: include only what queries need to select workers", Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {

@@ -24,8 +24,7 @@ func writeError(w http.ResponseWriter, err error) {
 	// Buffer the body to set Content-Length. The client then sees a complete response even if the
 	// handler goes on to linger.
 	var body bytes.Buffer
-	var ofKeepers *jobs.Rejection
-	if errors.As(err, &ofKeepers) {
+	if ofKeepers, ok := errors.AsType[*jobs.Rejection](err); ok {
 		body.Write(ofKeepers.JSON)
 	} else {
 		encoder(&body).Encode(api.ErrorBody{Error: e}) // can't fail for these fields

@@ -83,8 +83,7 @@ func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head 
 	const remedy = "send one task per line with Content-Type: " + api.NDJSON
 
 	body, err := h.readJSON(w, r, maxTaskBody)
-	var large *http.MaxBytesError
-	if errors.As(err, &large) {
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		message := fmt.Sprintf("the batch is larger than %d bytes; hint: %s", large.Limit, remedy)
 		return &api.Error{Code: api.CodeTooLarge, Message: message, Status: http.StatusRequestEntityTooLarge}
 	}

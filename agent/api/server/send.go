@@ -68,8 +68,7 @@ func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req api.S
 		begun = true
 		rc.SetWriteDeadline(time.Now().Add(watchWrite)) // best effort: not every connection has a deadline
 		err := e.Encode(reply)
-		var invalid *json.MarshalerError
-		if errors.As(err, &invalid) {
+		if invalid, ok := errors.AsType[*json.MarshalerError](err); ok {
 			// A reply that JSON cannot express, such as a NaN from a Go program, fails only its own line.
 			err = e.Encode(api.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply can't be encoded as JSON: " + tasks.Clean(invalid.Err.Error())})
 		}

@@ -29,8 +29,7 @@ var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Secon
 
 // Restarting reports whether err could be caused by an agent restarting.
 func Restarting(err error) bool {
-	var rejected *api.Error
-	if errors.As(err, &rejected) {
+	if rejected, ok := errors.AsType[*api.Error](err); ok {
 		return slices.Contains([]string{api.CodeClosing, api.CodeStarting, api.CodeOwnerAway}, rejected.Code)
 	}
 	return !errors.As(err, new(*home.NoAccessError))

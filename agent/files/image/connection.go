@@ -52,8 +52,7 @@ func (r *registry) explainTLS(err error) error {
 	server := r.failedServer(err)
 	dir := trust.ThisHost().CertificateDir(r.settingsName())
 
-	var unverified *tls.CertificateVerificationError
-	if errors.As(err, &unverified) {
+	if unverified, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		cause := tasks.Line(strings.TrimPrefix(unverified.Err.Error(), "x509: "))
 		return fmt.Errorf("%s isn't trusted: %s; hint: %s%s", server, cause, remedyForCertificate(unverified.Err, dir), r.ignoredSettings())
 	}
@@ -147,8 +146,7 @@ func (r *registry) failedServer(err error) string {
 
 // lastCause returns the innermost error. The outer ones repeat the URL, which may contain a token.
 func lastCause(err error) error {
-	var request *url.Error
-	if errors.As(err, &request) { // the library's list of errors has no Unwrap
+	if request, ok := errors.AsType[*url.Error](err); ok { // the library's list of errors has no Unwrap
 		err = request
 	}
 

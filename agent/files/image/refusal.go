@@ -27,8 +27,7 @@ func (r *registry) explain(err error, missing string) error {
 		return distrust
 	}
 
-	var refusal *transport.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*transport.Error](err); ok {
 		return r.explainRefusal(refusal, missing)
 	}
 	return r.explainNetwork(err)

@@ -173,8 +173,7 @@ func commit(ctx context.Context, b *master.Batch, first api.Submitted, err error
 		b.Cancel(tasks.StopCancel)
 	}
 
-	var same *master.DuplicateError
-	if errors.As(err, &same) {
+	if same, ok := errors.AsType[*master.DuplicateError](err); ok {
 		return accepted(same.Run, err)
 	}
 	return first, err

@@ -80,8 +80,7 @@ func (o *Owners) Send(ctx context.Context, req Request, nodes []string, id tasks
 		res.Body.Close()
 	}
 
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		return nil, o.away(id, e.Status, e.Message)
 	}
 	return nil, err

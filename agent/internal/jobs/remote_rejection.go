@@ -21,8 +21,7 @@ func isRejection(status int) bool {
 
 // attribute records in err the name of the node that returned it.
 func (o *Owners) attribute(err error, node string) error {
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		e.Node = o.nameOf(node)
 	}
 	return err

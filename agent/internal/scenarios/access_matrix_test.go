@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -426,12 +427,7 @@ func (a *answers) Result(_ *wire.Link, _ wire.Key, o *tasks.Outcome) {
 func (a *answers) has(s string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, one := range a.all {
-		if one == s {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(a.all, s)
 }
 
 // byLink opens a link. For a task it also offers the task: the caller got in if it gets the result.

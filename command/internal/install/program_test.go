@@ -29,7 +29,7 @@ const (
 func built(version, settings string) []byte {
 	const sentinel = "0123456789abcdef"
 	module := sentinel + "path\t" + mainPath + "\nmod\t" + mainPath + "\t" + version + "\t\n"
-	for _, s := range strings.Fields(settings) {
+	for s := range strings.FieldsSeq(settings) {
 		module += "build\t" + s + "\n"
 	}
 	module += sentinel

@@ -108,8 +108,7 @@ type loggedError struct {
 
 // logOf returns the log of err, which is empty unless that is a loggedError.
 func logOf(err error) []string {
-	var logged *loggedError
-	if errors.As(err, &logged) {
+	if logged, ok := errors.AsType[*loggedError](err); ok {
 		return logged.log
 	}
 	return []string{}

@@ -61,7 +61,7 @@ func TestResumeSkipsLoggedInputs(t *testing.T) {
 			args := append([]string{"map", "-addr", addr, "-k", "-joblog", log, flag}, strings.Fields(c.command)...)
 			status := cmdtest.Run(&con.Env, args)
 			var got []string
-			for _, l := range strings.Split(strings.TrimSpace(mustFile(t, log)), "\n") {
+			for l := range strings.SplitSeq(strings.TrimSpace(mustFile(t, log)), "\n") {
 				if strings.Contains(l, "\t1.0\t") || strings.HasPrefix(l, "Seq") {
 					continue
 				}

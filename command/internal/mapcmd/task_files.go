@@ -327,8 +327,7 @@ func (p *perInput) addCheckpoints(t *tasks.Task, in *replacement.Input) error {
 func (p *perInput) filesOf(in *replacement.Input) ([]transfer.InputFile, error) {
 	files, err := jobflags.FilesOf(p.files, in)
 
-	var outside jobflags.OutsideError
-	if errors.As(err, &outside) {
+	if outside, ok := errors.AsType[jobflags.OutsideError](err); ok {
 		return nil, p.outsideError("in", outside.Name)
 	}
 	return files, err

@@ -53,7 +53,7 @@ func inMinePool(t *testing.T, keepers []string, test func(*testing.T, *minePool)
 	inSavingPool(t, keepers, func(t *testing.T, saving *savingPool) {
 		p.savingPool = saving
 		p.adjustEnv = p.useSystem
-		for _, name := range strings.Fields("a b c d e f g h") {
+		for name := range strings.FieldsSeq("a b c d e f g h") {
 			p.install(name)
 		}
 

@@ -275,8 +275,7 @@ func FuzzPacket(f *testing.F) {
 		g := testGuard()
 		out, err := g.CheckPacket(slices.Clone(b), here)
 		if err != nil {
-			var r Reason
-			if !errors.As(err, &r) {
+			if _, ok := errors.AsType[Reason](err); !ok {
 				t.Fatalf("error without a reason: %v", err)
 			}
 			return

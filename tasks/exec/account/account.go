@@ -114,7 +114,7 @@ func groupsInFiles(conf string) bool {
 			continue
 		}
 
-		for _, s := range strings.Fields(sources) {
+		for s := range strings.FieldsSeq(sources) {
 			if s != "files" && s != "systemd" && !strings.ContainsAny(s, "[]=") {
 				return false
 			}

@@ -48,8 +48,7 @@ func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
 		return true // the other attempt's token may have expired
 	}
 
-	var failed *failure
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*failure](err); ok {
 		return dircache.Outlasts(r.attempt.Timeout, failed.timeout)
 	}
 	return starterLeft // the inputs may have disappeared with the task that supplied them

@@ -70,8 +70,7 @@ func (p *proc) startBoxed(ctx context.Context) error {
 		return &Error{Code: e.Code, Text: text, Fault: e.Fault, Err: e.Errno, Cause: cause}
 	}
 
-	var notMounted *sandbox.HostDirError
-	if errors.As(err, &notMounted) {
+	if notMounted, ok := errors.AsType[*sandbox.HostDirError](err); ok {
 		return MountFailure(notMounted)
 	}
 

@@ -130,8 +130,7 @@ func stopped(ctx context.Context, reason tasks.StopReason) (tasks.Code, string) 
 		return tasks.Cancelled, (&tasks.StopError{Reason: reason}).Error()
 	}
 
-	var stop *tasks.StopError
-	if errors.As(context.Cause(ctx), &stop) {
+	if stop, ok := errors.AsType[*tasks.StopError](context.Cause(ctx)); ok {
 		return tasks.Timeout, stop.Error()
 	}
 	return tasks.Timeout, "timed out"

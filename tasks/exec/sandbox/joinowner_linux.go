@@ -32,8 +32,7 @@ func joinOwner(socket, owned *os.File) int {
 
 	// If the program has already started, the agent takes this answer as the report of its exit.
 	a := failed(fmt.Errorf("join the user namespace: %w", err))
-	var killed killedError
-	if errors.As(err, &killed) {
+	if killed, ok := errors.AsType[killedError](err); ok {
 		a.Status = killed.status
 	}
 

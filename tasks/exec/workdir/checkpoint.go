@@ -181,8 +181,7 @@ func (c *checkpointer) copyWhenWhole(ctx context.Context) {
 		began := time.Now()
 		err := c.copyRunning(ctx, time.Since(due) < min(c.every, maxQuietWait))
 
-		var busy *beingWrittenError
-		if !errors.As(err, &busy) {
+		if _, ok := errors.AsType[*beingWrittenError](err); !ok {
 			c.report(ctx, err)
 			return
 		}

@@ -62,8 +62,7 @@ func inline(name, text string, mode uint32) tasks.Input {
 }
 
 func code(err error) tasks.Code {
-	var e *process.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*process.Error](err); ok {
 		return e.Code
 	}
 	return tasks.OK

@@ -180,8 +180,7 @@ func markSync(err error) error {
 // again. It has to check the error's text, because bbolt has no error value for a file that cannot
 // grow.
 func temporary(err error) bool {
-	var s syncError
-	if errors.As(err, &s) {
+	if _, ok := errors.AsType[syncError](err); ok {
 		return false
 	}
 

@@ -150,8 +150,8 @@ func openState(t testing.TB, dir string, states []model, format string, a ...any
 		}
 		return 0, err
 	}
-	for n := len(states) - 1; n >= 0; n-- {
-		if len(states[n]) == len(got) && states[n].diff(got) == "" {
+	for n, state := range slices.Backward(states) {
+		if len(state) == len(got) && state.diff(got) == "" {
 			return n, nil
 		}
 	}

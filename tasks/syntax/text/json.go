@@ -29,8 +29,7 @@ func JSONSyntax(b []byte) (line int, err error) {
 // or terms. The result wraps err. whole is what to call the text in an error about all of it, such
 // as "the file".
 func JSONError(b []byte, err error, whole string) error {
-	var wrongType *json.UnmarshalTypeError
-	if errors.As(err, &wrongType) {
+	if wrongType, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return &jsonError{describeType(b, wrongType, whole), err}
 	}
 
