@@ -1,8 +1,8 @@
 package api
 
 import (
-	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"math"
 	"path"
@@ -36,17 +36,14 @@ type setupInput struct {
 	isName bool
 }
 
-// UnmarshalJSON accepts either an InputSpec object or a string, which is the name of one of the
-// task's inputs.
-func (in *setupInput) UnmarshalJSON(b []byte) error {
-	in.isName = bytes.HasPrefix(b, []byte(`"`))
+// UnmarshalJSONFrom accepts either an InputSpec object or a string, which is the name of one of the
+// task's inputs. Unlike UnmarshalJSON, it keeps the caller's options, and the path in errors.
+func (in *setupInput) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	in.isName = d.PeekKind() == jsontext.KindString
 	if in.isName {
-		return json.Unmarshal(b, &in.Name)
+		return jsonv2.UnmarshalDecode(d, &in.Name)
 	}
-
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	return d.Decode(&in.InputSpec)
+	return jsonv2.UnmarshalDecode(d, &in.InputSpec)
 }
 
 // setupBodyOf converts s, which may be nil, to its JSON form.

@@ -54,7 +54,7 @@ func TestInvalidSetupFields(t *testing.T) {
 		`"setup":"a","setup_base64":"YQ=="`:                       "can't be used together",
 		`"setup":"a","setup_inputs":["lock"]`:                     `invalid task.setup_inputs[0] "lock": expected a name from task.inputs`,
 		`"setup":"a","setup_inputs":[{"nam":"x"}]`:                `unknown field "nam"`,
-		`"setup":"a","setup_inputs":[1]`:                          "setup_inputs is a number",
+		`"setup":"a","setup_inputs":[1]`:                          "setup_inputs[0] is a number",
 		`"setup":"a","setup_inputs":[{"name":"x","type":"pipe"}]`: "task.setup_inputs[0].type",
 	} {
 		_, err := ParseBatchTask([]byte(`{"kind":"command","shell":"true",` + fields + `}`))

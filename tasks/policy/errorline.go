@@ -21,7 +21,8 @@ func decode(b []byte, p *Policy) (*json.Decoder, error) {
 // is unknown.
 func errorLine(b []byte, err error) int {
 	if wrongType, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return text.Line(b, int(wrongType.Offset)-1)
+		indent := len(b) - len(bytes.TrimLeft(b, " \t\r\n")) // a Decoder counts from the start of the value
+		return text.Line(b, indent+int(wrongType.Offset)-1)
 	}
 
 	if key, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {

@@ -27,7 +27,7 @@ func TestParse(t *testing.T) {
 		{"unknown limit", `{"limits":{"memory":1}}`, `unknown field "memory"`},
 		{"unknown key above the last line", "{\n\"kindz\": [],\n\"kinds\": []\n}\n", `line 2: unknown field "kindz"`},
 		{"key in the wrong object", "{\"limits\": {\"processes\": 1},\n\"processes\": 1,\n\"limits\": {\"processes\": 1}}", `line 2: unknown field "processes"`},
-		{"wrong type", "\n{\n\"kinds\": 1,\n\"limits\": {}\n}", "line 3: "},
+		{"wrong type", "\n\n\n{\"kinds\":\n1,\n\"limits\": {}\n}", "line 5: "},
 		{"missing comma", "{\n\"kinds\": []\n\"limits\": {}\n}", "line 3: "},
 		{"no end", "{\n\"kinds\": []\n\n", "line 2: "},
 		{"text after the object", "{}\n\nx", "line 3: unexpected text after the object"},

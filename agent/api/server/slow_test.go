@@ -50,6 +50,7 @@ func TestSlowClientsWithoutToken(t *testing.T) {
 				srv := api.NewServer(server.NewHandler(b, server.Options{Token: ownToken, Hosts: ownHosts}))
 				go srv.Serve(l)
 				defer srv.Close()
+				defer time.Sleep(time.Second) // net/http lingers after it has rejected an unread body
 				conn, err := network.Host("10.0.0.2").Dial(t.Context(), "10.0.0.1:1")
 				if err != nil {
 					t.Fatal(err)

@@ -24,7 +24,7 @@ func watchMembers(ctx context.Context, a *agent.Agent) <-chan string {
 			if c.Kind == membership.MemberChanged && len(c.Member.Document.Data) == 0 {
 				continue // a suspicion, or the arrival of a document
 			}
-			lines <- fmt.Sprintf("%s %s %s", c.Member.Name, c.Kind, c.Member.Document.Data)
+			lines <- fmt.Sprintf("%s %s %s", c.Member.Name, c.Kind, []byte(c.Member.Document.Data))
 		}
 	}()
 	return lines

@@ -40,14 +40,25 @@ func built(version, settings string) []byte {
 		info = append(binary.AppendUvarint(info, uint64(len(s))), s...)
 	}
 
-	header := elf.Header64{Version: 1, Phoff: 64, Phentsize: 56, Phnum: 1}
-	copy(header.Ident[:], elf.ELFMAG+"\x02\x01\x01")
+	// The sections are the empty first one, the names of the sections, and the build information.
+	const names = "\x00.go.buildinfo\x00"
+	const namesAt, infoAt = 64 + 56 + 3*64, 64 + 56 + 3*64 + uint64(len(names))
 	size := uint64(len(info))
-	segment := elf.Prog64{Type: uint32(elf.PT_LOAD), Flags: uint32(elf.PF_W), Off: 120, Vaddr: 4096, Filesz: size, Memsz: size}
+
+	header := elf.Header64{Version: 1, Phoff: 64, Phentsize: 56, Phnum: 1, Shoff: 64 + 56, Shentsize: 64, Shnum: 3, Shstrndx: 1}
+	copy(header.Ident[:], elf.ELFMAG+"\x02\x01\x01")
+	segment := elf.Prog64{Type: uint32(elf.PT_LOAD), Flags: uint32(elf.PF_W), Off: infoAt, Vaddr: 4096, Filesz: size, Memsz: size}
+	sections := []elf.Section64{
+		{},
+		{Type: uint32(elf.SHT_STRTAB), Off: namesAt, Size: uint64(len(names))},
+		{Name: 1, Type: uint32(elf.SHT_PROGBITS), Off: infoAt, Addr: 4096, Size: size},
+	}
 
 	var file bytes.Buffer
 	binary.Write(&file, binary.LittleEndian, header)
 	binary.Write(&file, binary.LittleEndian, segment)
+	binary.Write(&file, binary.LittleEndian, sections)
+	file.WriteString(names)
 	return append(file.Bytes(), info...)
 }
 

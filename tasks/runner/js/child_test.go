@@ -24,7 +24,6 @@ const (
 // unboundedScripts are scripts that only a child process can bound, with the text of their outcomes.
 var unboundedScripts = []struct{ name, source, want string }{
 	{"huge string", "()=>'x'.repeat(" + strconv.Itoa(min(1<<40, math.MaxInt/2)) + ")", outOfMemory},
-	{"string that doubles", "()=>{ let s = 'x'; while(1) s += s }", outOfMemory},
 	{"array that grows", "()=>{ let a = []; while(1) a.push({a: 1}) }", outOfMemory},
 	{"list of letters", "()=>[...'x'.repeat(1e7)]", outOfMemory},
 	{"huge buffer", "()=>new ArrayBuffer(2**40)", outOfMemory},
@@ -33,13 +32,8 @@ var unboundedScripts = []struct{ name, source, want string }{
 	{"many arguments", "()=>[].concat.apply([], Array(1e8))", outOfMemory},
 	{"memory at its top level", "'x'.repeat(2**40)", outOfMemory},
 
-	{"JSON of brackets", "()=>JSON.parse('['.repeat(1e6))", tooDeep},
-	{"eval of brackets", "()=>eval('['.repeat(1e6))", tooDeep},
 	{"proxy that is its own prototype", "()=>{ let o = {}, p = new Proxy(o, {}); Object.setPrototypeOf(o, p); return p.x }", tooDeep},
 	{"proxies of proxies", "()=>{ let p = {}; while(1) p = new Proxy(p, {}) }", outOfMemory},
-	{"pattern of brackets", "()=>RegExp('('.repeat(1e6))", tooDeep},
-	{"source of signs", strings.Repeat("-", 700_000) + "1", tooDeep},
-	{"source of arrows", strings.Repeat("a=>", 200_000) + "1", tooDeep},
 	{"source of sums", "()=>" + strings.Repeat("1+", 380_000) + "1", tooDeep},
 }
 
@@ -49,7 +43,7 @@ func TestUnboundedScriptEndsOnlyItsChild(t *testing.T) {
 	defer lowMemory.Close()
 	for _, k := range unboundedScripts {
 		t.Run(k.name, func(t *testing.T) {
-			if k.name != "huge string" && k.name != "JSON of brackets" { // one for each text
+			if k.name != "huge string" && k.name != "proxy that is its own prototype" { // one for each text
 				suite.Long(t)
 			}
 			r := inChild

@@ -44,8 +44,8 @@
 //   - A single long step of the engine: a regular expression that backtracks, Array(1e9).fill(),
 //     sorting a large array without a function, or compiling an expression with ten thousand
 //     operators.
-//   - Recursion inside the engine: JSON.parse of a million open brackets, or a Proxy that is its
-//     own prototype.
+//   - Recursion inside the engine: a Proxy that is its own prototype, or compiling a very long
+//     sum.
 //
 // Scripts are therefore evaluated in child processes (package child). There, each of these cases
 // ends the script with a one-line error, and the agent continues. A script that uses more than

@@ -55,19 +55,10 @@ func eval(ctx context.Context, p *Program, s *child.Script, stdout, stderr io.Wr
 	return tasks.Outcome{Value: value, Encoding: tasks.JSON}
 }
 
-// tooLong are the messages with which Go panics when a length exceeds the address space. The engine
-// doesn't check for such lengths itself.
-var tooLong = []string{"strings.Builder.Grow: negative count", "runtime error: makeslice: len out of range"}
-
 // panicked returns the outcome of an evaluation that ended with the panic p. It writes the stack
-// to standard error, unless the script has caused the panic.
+// to standard error.
 func panicked(p any, stderr io.Writer) tasks.Outcome {
-	text := fmt.Sprint(p)
-	if slices.Contains(tooLong, text) {
-		return tasks.Outcome{Code: tasks.Failed, Text: "RangeError: a string or a list is too long"}
-	}
-
-	out := tasks.Outcome{Code: tasks.Panic, Text: oneLine("panic: " + text)}
+	out := tasks.Outcome{Code: tasks.Panic, Text: oneLine(fmt.Sprint("panic: ", p))}
 	if stderr != nil {
 		fmt.Fprintf(stderr, "%s\n\n%s", out.Text, debug.Stack())
 	}

@@ -64,6 +64,7 @@ func TestResultAsJSON(t *testing.T) {
 		"Promise.resolve(4)":                                      {nil, "4"},
 		"()=>{}":                                                  {nil, "null"},
 		"()=>null":                                                {nil, "null"},
+		"n=>n===Infinity":                                         {args("1e400"), "true"},
 		"()=>NaN":                                                 {nil, "null"},
 		"()=>-0":                                                  {nil, "0"},
 		"()=>[undefined, ()=>1, Symbol(), , 1/0]":                                             {nil, "[null,null,null,null,null]"},
@@ -127,8 +128,8 @@ func TestFailedScript(t *testing.T) {
 		"()=>setImmediate(()=>{})":                                                            "ReferenceError: setImmediate is not available in scagent's js: it has no timers (at line 1:17)",
 		"async()=>{ await fetch('x') }":                                                       "ReferenceError: fetch is not available in scagent's js: it has no network (at line 1:23)",
 
-		"()=>'x'.repeat(2**53-1)":  "RangeError: a string or a list is too long",
-		"()=>'xx'.repeat(2**53-1)": "RangeError: a string or a list is too long",
+		"()=>'x'.repeat(2**53-1)":  "RangeError: Invalid array or string length (at line 1:15)",
+		"()=>'xx'.repeat(2**53-1)": "RangeError: Invalid array or string length (at line 1:16)",
 
 		"()=>()=>1":                           "the result is a function" + noJSON,
 		"()=>new Proxy(()=>1, {})":            "the result is a function" + noJSON,
@@ -191,8 +192,6 @@ func TestRejectedInput(t *testing.T) {
 		"\n" + strings.Repeat("[", 10000):  {nil, "SyntaxError: brackets nest more than 2000 deep (at line 2:2001)"},
 		"'text'":                           {args("1", "2"), "the script is a string, not a function, so it can't take arguments"},
 		"x=>x":                             {args("1", "{"), "argument 2 of 2 is not JSON"},
-		"n=>n":                             {args("1e400"), "argument 1 of 1: SyntaxError: json: cannot unmarshal number 1e400 into Go value of type float64"},
-		"m=>m":                             {args("[1e400]"), "argument 1 of 1: SyntaxError: json: cannot unmarshal number 1e400 into Go value of type float64"},
 		"a=>a":                             {args(""), "argument 1 of 1 is not JSON"},
 		"b=>b":                             {args("1 2"), "argument 1 of 1 is not JSON"},
 		"c=>c":                             {args(strings.Repeat("[", 100_000)), "argument 1 of 1 is not JSON"},

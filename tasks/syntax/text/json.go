@@ -30,7 +30,7 @@ func JSONSyntax(b []byte) (line int, err error) {
 // as "the file".
 func JSONError(b []byte, err error, whole string) error {
 	if wrongType, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return &jsonError{describeType(b, wrongType, whole), err}
+		return &jsonError{describeType(wrongType, whole), err}
 	}
 
 	if IsJSONSyntax(err) {

@@ -20,7 +20,6 @@ var wantedAt = []struct{ place, wanted string }{
 	{"after object key", "a colon after the key"},
 	{"after array element", "a comma or ]"},
 	{"after top-level", "nothing after the value"},
-	{"escape", `\\ for a backslash, or an escape such as \n or \u00e9`},
 	{"in string", `the closing " of the string, or an escape such as \n`},
 	{"numeric", "a digit"},
 }
@@ -33,18 +32,17 @@ func describeSyntax(b []byte, err *json.SyntaxError) string {
 		return "it is empty"
 	case strings.Contains(said, "max depth"):
 		return "it is nested too deeply"
+	case strings.HasPrefix(said, "invalid escape"):
+		return fmt.Sprintf(`unexpected %s, expected \\ for a backslash, or an escape such as \n or \u00e9`, lastEscape(b[:err.Offset]))
 	case !strings.HasPrefix(said, "invalid character"):
 		return "it ends too early"
 	}
 
-	// If the text ends within a word or a number, encoding/json complains about a space.
-	at := min(max(int(err.Offset)-1, 0), len(b)-1)
-	found, _ := utf8.DecodeRune(b[at:])
-	if strings.HasPrefix(said, "invalid character ' '") && found != ' ' {
-		return "it ends too early"
-	}
+	// The offset is just after the unexpected character.
+	found, size := utf8.DecodeLastRune(b[:err.Offset])
+	at := int(err.Offset) - size
 
-	inString := strings.Contains(said, "in string") || strings.Contains(said, "escape")
+	inString := strings.Contains(said, "in string")
 	followsComma := bytes.HasSuffix(bytes.TrimRight(b[:at], " \t\r\n"), []byte(","))
 	switch {
 	case inString:
@@ -60,4 +58,10 @@ func describeSyntax(b []byte, err *json.SyntaxError) string {
 		}
 	}
 	return fmt.Sprintf("unexpected %q", found)
+}
+
+// lastEscape returns the end of b from its last backslash, for use in a one-line message.
+func lastEscape(b []byte) string {
+	_, escape, _ := bytes.CutLast(b, []byte(`\`))
+	return `\` + printed(string(escape))
 }

@@ -1,92 +1,42 @@
 package text
 
 import (
-	"bytes"
 	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 )
 
-var (
-	// embedded matches the names of embedded structs, which encoding/json includes in paths.
-	embedded = MustCompile(`\b[A-Z][A-Za-z]*\.|\b[a-z]+[A-Z][A-Za-z]*\.`)
-	// listIndex matches the list indexes in a path, such as [1].
-	listIndex = MustCompile(`\[[0-9]+\]`)
-)
+// describeType says which value has the wrong type, and which type is expected there.
+func describeType(err *json.UnmarshalTypeError, whole string) string {
+	field := cmp.Or(printed(pathOf(err.Field)), whole)
+	return fmt.Sprintf("%s is %s, expected %s", field, foundType(err.Value), wantedType(err.Type))
+}
 
-// describeType says which value in b has the wrong type, and which type is expected there.
-func describeType(b []byte, err *json.UnmarshalTypeError, whole string) string {
-	// err.Field lacks list indexes and map keys. The path derived from err.Offset includes them,
-	// but can't always be trusted, because within a type that decodes itself the offset is relative
-	// to the start of that value.
-	field := embedded.ReplaceAllString(err.Field, "")
-	path := pathAt(b, err.Offset)
-	if keys := listIndex.ReplaceAllString(path, ""); field != "" && strings.HasPrefix(keys+".", field+".") {
-		field = path
+// pointerUnescaper undoes the escapes of a JSON pointer, which UnmarshalTypeError.Field keeps.
+var pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
+
+// pathOf converts the field of an UnmarshalTypeError, such as task.inputs.1.name, to the form
+// task.inputs[1].name.
+func pathOf(field string) string {
+	var path strings.Builder
+	for step := range strings.SplitSeq(field, ".") {
+		if _, err := strconv.ParseUint(step, 10, 32); err == nil {
+			path.WriteString("[" + step + "]")
+		} else {
+			path.WriteString("." + pointerUnescaper.Replace(step))
+		}
 	}
-	return fmt.Sprintf("%s is %s, expected %s", cmp.Or(printed(field), whole), foundType(err.Value), wantedType(err.Type))
+	return strings.TrimPrefix(path.String(), ".")
 }
 
 // printed escapes and shortens path for use in a one-line message.
 func printed(path string) string {
 	quoted := fmt.Sprintf("%.200q", path)
 	return quoted[1 : len(quoted)-1]
-}
-
-// level is a JSON list or object that encloses the value being read.
-type level struct {
-	isList bool
-	tokens int    // tokens read at this level so far, including keys
-	key    string // the most recent key
-}
-
-// pathAt returns the path of the value whose first token ends at offset or later, as in task.inputs[1].name.
-func pathAt(b []byte, offset int64) string {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.UseNumber()
-
-	var levels []level
-	for {
-		token, err := d.Token()
-		if err != nil {
-			return ""
-		}
-		if token == json.Delim(']') || token == json.Delim('}') {
-			levels = levels[:len(levels)-1]
-			continue
-		}
-
-		if len(levels) > 0 {
-			in := &levels[len(levels)-1]
-			in.tokens++
-			if isKey := !in.isList && in.tokens%2 == 1; isKey {
-				in.key, _ = token.(string) // keys are always strings
-				continue
-			}
-		}
-
-		if d.InputOffset() >= offset {
-			return pathOf(levels)
-		}
-		if opening, ok := token.(json.Delim); ok {
-			levels = append(levels, level{isList: opening == '['})
-		}
-	}
-}
-
-func pathOf(levels []level) string {
-	var path strings.Builder
-	for _, l := range levels {
-		if l.isList {
-			fmt.Fprintf(&path, "[%d]", l.tokens-1)
-		} else {
-			path.WriteString("." + l.key)
-		}
-	}
-	return strings.TrimPrefix(path.String(), ".")
 }
 
 // foundType translates encoding/json's name for a JSON type into the words used in error messages.
