@@ -193,17 +193,17 @@ func (r *tour) node() {
 }
 
 func (r *tour) jobs() {
-	r.ok("POST /v1/tasks?dry_run=1", `{"task":`+napFor(1)+`,"target":{"where":"false"}}`)
-	r.ok("POST /v1/tasks?follow=1", `{"task":`+napFor(1)+`,"target":{"all":true,"except":["n3"]}}`, api.NoticesHeader, "1")
-	r.ok("POST /v1/tasks?follow=1", `{"task":{"kind":"js","source":"function(){throw 1}"},"options":{"retry":1}}`)
-	r.ok("POST /v1/tasks?follow=1", `{"task":{"type":"function","func":"function(a){console.log(a);return a}","args":[1]}}`)
+	r.ok("POST /v1/tasks?dry_run=true", `{"task":`+napFor(1)+`,"target":{"where":"false"}}`)
+	r.ok("POST /v1/tasks?follow=true", `{"task":`+napFor(1)+`,"target":{"all":true,"except":["n3"]}}`, api.NoticesHeader, "1")
+	r.ok("POST /v1/tasks?follow=true", `{"task":{"kind":"js","source":"function(){throw 1}"},"options":{"retry":1}}`)
+	r.ok("POST /v1/tasks?follow=true", `{"task":{"type":"function","func":"function(a){console.log(a);return a}","args":[1]}}`)
 
 	run := r.submit(`{"task":` + napFor(3600) + `,"target":{"on":["n1"]},"options":{"name":"long","key":"k","timeout_seconds":7200}}`)
 	r.await("GET /v1/here", "long")
 	r.ok("GET /v1/runs/"+run+"/usage", "")
 	r.ok("GET /v1/pool/jobs", "")
 	r.ok("POST /v1/tasks/"+run+"/change", `{"hold":true,"priority":5,"at_once":2}`)
-	r.ok("GET /v1/runs/"+run+"/events?follow=0", "")
+	r.ok("GET /v1/runs/"+run+"/events?follow=false", "")
 	r.ok("POST /v1/tasks/"+run+"/cancel", `{"reason":"kill"}`)
 	r.ok("GET /v1/runs/"+run+"/events", "")
 
@@ -211,10 +211,10 @@ func (r *tour) jobs() {
 	r.ok("POST /v1/tasks/"+run+"/temp", `{"blobs":[]}`)
 	r.ok("POST /v1/tasks/"+run+"/receipt", `{"other_user":true}`)
 	r.ok("GET /v1/tasks/"+run+"/retry", "")
-	r.ok("POST /v1/tasks/"+run+"/retry?dry_run=1", "")
+	r.ok("POST /v1/tasks/"+run+"/retry?dry_run=true", "")
 	r.ok("POST /v1/tasks/"+run+"/retry", `{"on":["n2"],"options":{"timeout_seconds":1}}`)
-	r.ok("GET /v1/runs/"+run+"/events?job=1", "")
-	r.ok("GET /v1/runs/"+run+"?job=1", "")
+	r.ok("GET /v1/runs/"+run+"/events?job=true", "")
+	r.ok("GET /v1/runs/"+run+"?job=true", "")
 	r.ok("GET /v1/tasks/"+run, "")
 	r.ok("GET /v1/ids/"+run[len(run)-8:], "")
 	r.ok("POST /v1/tasks/"+run+"/forget", `{"force":true}`)
@@ -228,8 +228,8 @@ func (r *tour) jobs() {
 
 	schedule := r.submit(`{"task":` + napFor(1) + `,"options":{"every":"24h","zone":"+05:30"}}`)
 	r.ok("GET /v1/runs/"+schedule, "")
-	r.ok("GET /v1/runs?job=1", "")
-	r.ok("GET /v1/tasks?state=done,failed&newest=1&limit=5", "")
+	r.ok("GET /v1/runs?job=true", "")
+	r.ok("GET /v1/tasks?state=done,failed&newest=true&limit=5", "")
 	r.ok("POST /v1/tasks/"+schedule+"/cancel", "")
 }
 
@@ -240,8 +240,8 @@ func (r *tour) batches() {
 	r.ok("POST /v1/batches", `{"detached":true,"tasks":[`+napFor(1)+`]}`, "Content-Type", "application/json")
 
 	run := ask[api.Submitted](r, "POST /v1/batches", `{"detached":true,"options":{"wait_workers_seconds":1}}`+"\n"+lines).Run.String()
-	r.ok("GET /v1/runs/"+run+"/events?output=0", "")
-	r.ok("GET /v1/tasks/"+run+"/retry?inputs=1", "")
+	r.ok("GET /v1/runs/"+run+"/events?output=false", "")
+	r.ok("GET /v1/tasks/"+run+"/retry?inputs=true", "")
 
 	var first api.StreamEvent
 	events := r.ok("POST /v1/batches", "{}\n"+`{"kind":"command","argv":["cat"],"draft":{"files":[{"path":"a","name":"a"}]}}`)
@@ -293,7 +293,7 @@ func (r *tour) files() {
 	r.ok("POST /v1/layers/"+layer, "")
 	r.ok("POST /v1/packs/"+layer, "")
 	r.ok("POST /v1/platforms", `{"target":{}}`)
-	r.ok("POST /v1/tasks?dry_run=1", `{"task":{"kind":"command","argv":["true"],"setup":"make","setup_inputs":[{"name":"Makefile"}],
+	r.ok("POST /v1/tasks?dry_run=true", `{"task":{"kind":"command","argv":["true"],"setup":"make","setup_inputs":[{"name":"Makefile"}],
 		"image":{"name":"app:1","variants":[{"platform":"linux/amd64","layers":[{"blob":"`+layer+`"}]}]}}}`)
 }
 
@@ -320,7 +320,7 @@ func (r *tour) members() {
 	r.ok("GET /v1/backup", "")
 	r.ok("PATCH /v1/data", `{"set":{"rack":4},"unset":["zone"]}`)
 	r.ok("POST /v1/hosts", `{"on":["n[2-3]"],"change":{"available":{"available":true}}}`)
-	r.ok("GET /v1/cache?all=1", "")
+	r.ok("GET /v1/cache?all=true", "")
 	r.ok("DELETE /v1/cache?on=n2,n3", "")
 
 	r.ok("POST /v1/remove", `{"hosts":["n3"],"dry_run":true}`)
