@@ -441,9 +441,6 @@ func TestSlowWatcherIsDisconnected(t *testing.T) {
 	})
 }
 
-// drainTime is longer than net/http reads on from a closed response, before it hangs up.
-const drainTime = 100 * time.Millisecond
-
 func TestWatchersAreLimited(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *apitest.Backend, c *Client) {
 		var open []*EventStream
@@ -462,7 +459,7 @@ func TestWatchersAreLimited(t *testing.T) {
 		for _, s := range open {
 			s.Close()
 		}
-		time.Sleep(drainTime)
+		synctest.Wait()
 		s, err := c.Events(t.Context(), 0)
 		if err != nil {
 			t.Fatalf("after they left: %v", err)
@@ -607,7 +604,7 @@ func TestRequestEvent(t *testing.T) {
 			t.Errorf("replies are %v, %v; want three", names, err)
 		}
 		names, err := ask(t.Context(), "x", 1)
-		time.Sleep(drainTime)
+		synctest.Wait()
 		if err != nil || len(names) != 1 || stopped == nil {
 			t.Errorf("a caller that wanted one reply got %v, %v; the request was stopped: %v", names, err, stopped)
 		}

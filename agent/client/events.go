@@ -46,7 +46,7 @@ func (c *Client) Events(ctx context.Context, after uint64, patterns ...message.P
 		q.Set("after", strconv.FormatUint(after, 10))
 	}
 
-	resp, err := c.do(ctx, http.MethodGet, "/v1/events", q, nil)
+	resp, err := c.doStream(ctx, http.MethodGet, "/v1/events", q, nil)
 	if err != nil {
 		return nil, err
 	}

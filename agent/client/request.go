@@ -240,7 +240,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, query url.V
 func askEach[T any](ctx context.Context, c *Client, path string, body any) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T
-		resp, err := c.do(ctx, http.MethodPost, path, nil, body)
+		resp, err := c.doStream(ctx, http.MethodPost, path, nil, body)
 		if err != nil {
 			yield(none, err)
 			return

@@ -23,7 +23,7 @@ type Stream struct {
 
 // stream sends a request whose answer is a Stream, and reads the first event.
 func (c *Client) stream(ctx context.Context, method, path string, query url.Values, body any) (*Stream, error) {
-	resp, err := c.withHeader("Accept", api.RawEvents).do(ctx, method, path, query, body)
+	resp, err := c.withHeader("Accept", api.RawEvents).doStream(ctx, method, path, query, body)
 	if err != nil {
 		return nil, err
 	}
@@ -68,6 +68,31 @@ func (s *Stream) Next() (api.StreamEvent, error) {
 // Close ends the stream. The tasks continue.
 func (s *Stream) Close() error { return s.body.Close() }
 
+// doStream is like do, for a response that may have no end. Closing its body hangs up at once, and
+// so ends a pending Read. net/http would first try to drain the body, which waits for that Read.
+func (c *Client) doStream(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	resp, err := c.do(ctx, method, path, query, body)
+	if err != nil {
+		cancel(err)
+		return nil, err
+	}
+
+	resp.Body = streamBody{resp.Body, cancel}
+	return resp, nil
+}
+
+// streamBody is a response body that is closed by cancelling its request.
+type streamBody struct {
+	io.Reader
+	cancel context.CancelCauseFunc
+}
+
+func (b streamBody) Close() error {
+	b.cancel(http.ErrBodyReadAfterClose)
+	return nil
+}
+
 // body is a response body that the caller reads as a stream. It converts read errors with
 // Client.failed.
 type body struct {
@@ -77,7 +102,7 @@ type body struct {
 }
 
 func (c *Client) open(ctx context.Context, path string, query url.Values) (io.ReadCloser, error) {
-	resp, err := c.do(ctx, http.MethodGet, path, query, nil)
+	resp, err := c.doStream(ctx, http.MethodGet, path, query, nil)
 	if err != nil {
 		return nil, err
 	}

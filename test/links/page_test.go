@@ -21,7 +21,7 @@ type page struct {
 
 func parsePage(source []byte) page {
 	var p page
-	root := parser.New(parser.WithExtensions(extension.TableParser)).Parse(source)
+	root := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
 
 	eachNode(root, func(n ast.Node) {
 		switch n := n.(type) {

@@ -164,6 +164,6 @@ type cancellingBody struct {
 }
 
 func (b cancellingBody) Close() error {
-	defer b.cancel()
+	b.cancel() // first, or net/http would go on reading a stream that has no end
 	return b.ReadCloser.Close()
 }
