@@ -37,6 +37,7 @@ type trainer struct {
 	node   int
 	index  int
 	dir    string
+	stdin  io.Reader // nil if it is empty
 	stdout io.Writer
 	onStop chan func() // gets what the program does when it is stopped
 	exit   chan int
@@ -91,7 +92,7 @@ type trainingHost struct {
 }
 
 func (h trainingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
-	r := &trainer{t: h.pool.t, node: h.node, index: a.Index, dir: spec.Dir, stdout: a.Stdout, onStop: make(chan func(), 1), exit: make(chan int, 1)}
+	r := &trainer{t: h.pool.t, node: h.node, index: a.Index, dir: spec.Dir, stdin: spec.Stdin, stdout: a.Stdout, onStop: make(chan func(), 1), exit: make(chan int, 1)}
 	h.pool.started <- r
 
 	select {

@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -62,7 +63,11 @@ func TestUnaskedInputStaysOffTokenHost(t *testing.T) {
 			output := p.run(0, "submit -q -detach %s x", flags)
 
 			started := p.next("")
+			received, _ := io.ReadAll(started.stdin) // unsent input is unreadable
 			started.exit <- 0
+			if hasFile := string(received) == "private"; hasFile != (want == 3) {
+				t.Errorf("with %s, the task on n%d reads %q", flags, started.node, received)
+			}
 			if isUnsent := strings.Contains(output, "isn't sent"); started.node != want || isUnsent != (want == 2) {
 				t.Errorf("with %s, the task runs on n%d, want n%d; the output is %q", flags, started.node, want, output)
 			}

@@ -74,7 +74,7 @@ func (o *Options) keepInputOffTokenHosts(ctx context.Context, s *sender.Sender, 
 		return
 	}
 
-	b.Stdin = nil
+	b.Task.Stdin = nil
 	o.leavesInputUnsent = true
 	programs.MarkUnsentInput(&b.Task)
 }
