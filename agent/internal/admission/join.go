@@ -94,7 +94,7 @@ func (i *Invitations) confirmJoined(code *invite.Code) (pool string, err error) 
 	}
 
 	file := tasks.QuoteWord(i.cfg.Rotation.File)
-	remedy := fmt.Sprintf("stop the agent, move %s away, run SCAGENT_SECRET_FILE=%s scagent join CODE, and start the agent again", file, file)
+	remedy := fmt.Sprintf("stop the agent, move %s away, run SCAGENT_SECRET_FILE=%s scagent join -code CODE, and start the agent again", file, file)
 
 	if err := i.checkAcceptedBy(code.Node); err != nil {
 		i.cfg.Logger.Debug("agent: the inviting host didn't confirm the secret", logs.Quoted("name", inviter.Name), "err", err)

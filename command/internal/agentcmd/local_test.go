@@ -99,7 +99,7 @@ func TestLocalMasterStartErrors(t *testing.T) {
 		{"no answer", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "127.0.0.1" }, "joining " + silent + " failed after 50ms"},
 		{"no multicast and no address", func(o *LocalStart) {}, "-no-multicast needs -join"},
 		{"secret", func(o *LocalStart) { o.Join, o.secretFile = []string{silent}, "/nowhere/x" }, "secret file /nowhere/x: no such file"},
-		{"remedy for the secret", func(o *LocalStart) { o.Join, o.secretFile = []string{silent}, "/nowhere/x" }, "SCAGENT_SECRET_FILE=/nowhere/x scagent join CODE"},
+		{"remedy for the secret", func(o *LocalStart) { o.Join, o.secretFile = []string{silent}, "/nowhere/x" }, "SCAGENT_SECRET_FILE=/nowhere/x scagent join -code CODE"},
 		{"bad address", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "nonsense" }, "nonsense"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

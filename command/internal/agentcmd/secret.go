@@ -58,7 +58,7 @@ func withSecretRemedy(err error, file string) error {
 		return err
 	}
 
-	return fmt.Errorf("%w; hint: join an existing pool with: SCAGENT_SECRET_FILE=%s scagent join CODE; hint: or create a secret with: scagent secret new -secret-file %[2]s",
+	return fmt.Errorf("%w; hint: join an existing pool with: SCAGENT_SECRET_FILE=%s scagent join -code CODE; hint: or create a secret with: scagent secret new -secret-file %[2]s",
 		err, tasks.QuoteWord(file))
 }
 
