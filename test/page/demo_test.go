@@ -35,6 +35,10 @@ func TestDemoPoolDetachesAndReruns(t *testing.T) {
 		t.Fatal("the demo has ended without keeping its pool")
 	}
 
+	if jobs := c.run("tasks", "-addr", addr, "-state", "failed,lost", "-json"); strings.Contains(jobs, "failed") {
+		t.Errorf("the pool begins with failed jobs:\n%s", jobs)
+	}
+
 	p := newTab(t, Open)
 	p.must(p.b.Go(url))
 	id := c.run("map", "-addr", addr, "-detach", "-name", "pair", "-shell", "[ {} = a ]", ":::", "a", "b")

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"runtime"
 
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/admin"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
@@ -16,6 +17,10 @@ func keep(ctx context.Context, e *cmdutil.Env, p *pool) error {
 	cl, err := p.client()
 	if err != nil {
 		return err
+	}
+
+	if err := forgetFailures(ctx, cl); err != nil {
+		return fmt.Errorf("remove the demo's failed jobs: %w", err)
 	}
 
 	pageAddress, stop, err := admin.StartPage(ctx, netip.MustParseAddrPort("127.0.0.1:0"), cl)
@@ -42,5 +47,25 @@ To use the pool from another terminal:
   scagent ui
 `, address, variables)
 	<-ctx.Done()
+	return nil
+}
+
+// forgetFailures removes the jobs that the hidden checks have failed on purpose, which the dashboard
+// would list as needing attention.
+func forgetFailures(ctx context.Context, cl *client.Client) error {
+	const moreThanTheDemoRuns = 200
+	jobs, err := cl.Runs(ctx, moreThanTheDemoRuns)
+	if err != nil {
+		return err
+	}
+
+	for _, job := range jobs {
+		if job.Failed == 0 {
+			continue
+		}
+		if _, err := cl.Forget(ctx, job.Run, true); err != nil {
+			return err
+		}
+	}
 	return nil
 }
