@@ -288,3 +288,19 @@ func TestWriteContinuesWhileEntriesGiveWay(t *testing.T) {
 		}
 	})
 }
+
+// A task that is too large for the disk would only fill it again.
+func TestEvictingOnlyTinyEntriesMakesNoRoom(t *testing.T) {
+	inRig(t, 10, func(r *rig) {
+		for bytes, want := range map[int64]bool{80 << 10: false, 5 * mib: true} {
+			r.dirs.use("entry", 0)
+			r.dirs.entries["entry"] = Entry{Key: "entry", Bytes: bytes}
+
+			_, a := r.Begin(r.t.Context(), RunID{})
+			if got := a.MakeRoom(); got != want {
+				r.t.Errorf("MakeRoom = %t after evicting %d bytes, want %t", got, bytes, want)
+			}
+			a.End()
+		}
+	})
+}

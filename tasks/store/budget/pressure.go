@@ -189,14 +189,18 @@ func (a *Attempt) LackedSpace(complained bool) bool {
 }
 
 // MakeRoom frees as much space as it can for an attempt that ran out of it, since the amount needed
-// is unknown. It reports whether anything was removed since the attempt began, in which case a
-// retry may succeed.
+// is unknown. It reports whether a retry may succeed, which takes at least fullBytes freed since the
+// attempt began. Nearly every worker has a few smaller entries, such as an idle work directory.
 func (a *Attempt) MakeRoom() bool {
 	a.b.releaseRuns()
 	a.b.evict(math.MaxInt64)
 	a.b.freeSurpluses(math.MaxInt64)
-	if a.b.freed.Load() == a.freedBefore { // otherwise the retry may not need the protected entries' space
+	if !a.hasGainedRoom() { // otherwise the retry may not need the protected entries' space
 		a.b.FreeProtected(math.MaxInt64)
 	}
-	return a.b.freed.Load() > a.freedBefore
+	return a.hasGainedRoom()
+}
+
+func (a *Attempt) hasGainedRoom() bool {
+	return a.b.freed.Load()-a.freedBefore >= fullBytes
 }
