@@ -30,6 +30,17 @@ func TestProjectsShareOnlyContentAddressedCaches(t *testing.T) {
 	})
 }
 
+func TestNpmLooksForNoUpdateUnlessAsked(t *testing.T) {
+	w := newProjectWorker(t, workerKind{})
+	w.want("echo $npm_config_update_notifier", "false")
+
+	a := w.attempt("echo $npm_config_update_notifier$NPM_CONFIG_UPDATE_NOTIFIER")
+	a.Task.Env = map[string]string{"NPM_CONFIG_UPDATE_NOTIFIER": "true"}
+	if got, _ := w.run(a, func() {}); got != "true" {
+		t.Errorf("a task that asks for the check sees %q, want only its own value", got)
+	}
+}
+
 func TestSharedCachesAreLinkedBesideThoseOfSetup(t *testing.T) {
 	w := newProjectWorker(t, workerKind{setup: "mkdir -p ~/.cache/model"})
 	w.print(writing(sharedFiles))

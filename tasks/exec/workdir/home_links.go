@@ -42,6 +42,15 @@ var (
 	npmPackages = cachePlace{inHome: ".npm/_cacache", name: "npm-cacache"}
 )
 
+// npmNotifier is the variable that switches npm's check for updates on or off.
+const npmNotifier = "npm_config_update_notifier"
+
+// setsNpmNotifier reports whether an entry of an environment sets npmNotifier. npm ignores its case.
+func setsNpmNotifier(entry string) bool {
+	name, _, _ := strings.Cut(entry, "=")
+	return strings.EqualFold(name, npmNotifier)
+}
+
 var cachePlaces = []cachePlace{
 	{inHome: ".cache", name: "cache", isCommon: true},
 	{inHome: "Library/Caches", name: "library", isCommon: true, system: "darwin"},
@@ -117,6 +126,12 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 		}
 	}
 	l.linkMixed()
+
+	// npm remembers in HOME when it last looked for a newer npm, so it would look in every task.
+	if !slices.ContainsFunc(s.Env, setsNpmNotifier) {
+		s.Env = append(s.Env, npmNotifier+"=false")
+	}
+
 	if d.usesUV(t) {
 		l.configureUV(t, s.Env) // if this fails, uv follows the symlink
 	}
