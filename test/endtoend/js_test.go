@@ -47,7 +47,7 @@ func TestScriptCrashesItsOwnProcessNotTheAgent(t *testing.T) {
 	for _, c := range []struct{ name, source, says string }{
 		{"huge string", "()=>'x'.repeat(2**40)", "w1: the script used more than 512 MiB of memory"},
 		{"array that grows", "()=>{ let a = []; while(1) a.push({a: 1}) }", "w1: the script used more than 512 MiB of memory"},
-		{"deep recursion", "()=>JSON.parse('['.repeat(1e6))", "w1: the script is nested too deeply: the engine's stack overflowed"},
+		{"deep recursion", "()=>{ let o = {}, p = new Proxy(o, {}); Object.setPrototypeOf(o, p); return p.x }", "w1: the script is nested too deeply: the engine's stack overflowed"},
 	} {
 		l.run(t, c.name, func(t *testing.T) {
 			master.call("submit", "-js", c.source).complains(t, 1, c.says)

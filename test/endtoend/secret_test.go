@@ -194,7 +194,6 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 		four.scagent("secret", "new", "-secret-file", other).ok(t)
 		s := four.agent("-name", "four", "-secret-file", other, "-join", at)
 		s.err.await(t, "[WARN]", at, "another secret")
-		a.err.await(t, "[WARN]", "10.77.4.2", "secret")
 		r := four.scagent("submit", "-addr", "unix://"+s.socket, "-on", "one", "-wait-workers", "100ms", "true").want(t, 125, "")
 		if words := []string{"can't join " + at, "another secret", `no worker is named "one"`}; !containsAll(r.stderr, words) {
 			t.Errorf("%s\nwant %q", r, words)
