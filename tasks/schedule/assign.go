@@ -47,6 +47,11 @@ func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.noteCacheDirs(t, w)
 	s.Take(t, w)
 	s.act(Action{Kind: Assign, Task: t, Worker: w})
+
+	// t may have taken a resource from the task for which w is saving, which then has no claim to slots.
+	if w.savesFor != nil && w.savesFor != t && t.Class.resources != nil {
+		s.Wake(w)
+	}
 }
 
 // Replace gives the worker to which t was just assigned to the queued task other instead. It

@@ -348,6 +348,7 @@ func TestNoTaskWaitsBesideFreeWorker(t *testing.T) {
 func TestNeedsAreGivenOnceAndNeverLieIdle(t *testing.T) {
 	newHistory(303, true).run(t, 303)     // two workers save their room for one task
 	newHistory(13602, true).run(t, 13602) // a worker still saves when another task of the class leaves
+	newHistory(26235, true).run(t, 26235) // a task without a slot takes the GPU of the task for which a worker saves
 	for seed, n := uint64(0), 0; n < suite.Size(5000, 1_000_000); seed++ {
 		n += newHistory(seed, true).run(t, seed)
 	}
