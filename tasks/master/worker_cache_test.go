@@ -87,7 +87,7 @@ func TestTaskRunsAgainWhenItsWorkerHasMadeRoom(t *testing.T) {
 				cache := new(oneEntry)
 				b.addWithBudget(cache, c.freeBytes, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 					if n := calls.Add(1); n == 1 || c.refills {
-						cache.bytes.Store(1000)
+						cache.bytes.Store(10 << 20)
 					}
 					if cache.UnusedBytes() == 0 {
 						return succeeded()
