@@ -251,7 +251,8 @@ class Values(Case):
             import glob
             def cached():
                 files = glob.glob("n2/blobs/*-cached")
-                return {os.path.getsize(f) // 1_000_000 for f in files} - {0}
+                sizes = {os.path.getsize(f) // 1_000_000 for f in files}
+                return sizes - {0, 1}  # this package, with or without bytecode
 
             with scagent.Executor(where='name == "n2"') as pool:
                 assert list(pool.map(bytes, [2_000_000])) == [bytes(2_000_000)]
