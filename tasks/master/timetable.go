@@ -25,7 +25,7 @@ func (st *start) keepTimes(ctx context.Context, when *tasks.Start) error {
 	m, r := st.run.m, st.run
 
 	st.warnOfChangedDays(when)
-	times, err := calendar.Parse(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
+	times, err := calendar.ParseStored(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
 	if err != nil {
 		return err
 	}
