@@ -97,9 +97,9 @@ if [ ! -e "$library" ]; then
   ld -m i386pep --shared -e 0 -o "$library" "$work/random.def"
   perl -0777 -pi -e 's/\xbb\K\x0f(?=\x00\x00\x98)/\x0c/ or die "the program does not set SIO_UDP_NETRESET\n"' "$c/scagent.exe"
 
-  # It also lacks the call with which os.RemoveAll and os.Root delete. Package os has a list of three statuses after which it
-  # uses an older call. In the copy, STATUS_NOT_IMPLEMENTED replaces the last of them, STATUS_NOT_SUPPORTED.
-  perl -0777 -pi -e 's/\x03\0\0\xc0\x0d\0\0\xc0\K\xbb(?=\0\0\xc0)/\x02/ or die "the program lacks the list of statuses\n"' "$c/scagent.exe"
+  # It also lacks the call with which os.RemoveAll and os.Root delete. After STATUS_NOT_SUPPORTED, package os uses an older
+  # call. In the copy, STATUS_NOT_IMPLEMENTED replaces that constant, which the linker puts behind STATUS_INVALID_INFO_CLASS.
+  perl -0777 -pi -e 's/\x03\0\0\xc0\K\xbb(?=\0\0\xc0)/\x02/ or die "the program lacks the list of statuses\n"' "$c/scagent.exe"
 fi
 
 step pool
