@@ -172,7 +172,9 @@ func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	if isPlainExit || status == cmdutil.ExitOK {
 		return false
 	}
-	return !quiet || status == cmdutil.ExitOwn
+
+	// These two statuses don't say what happened, and ExitFailed looks like the program's own.
+	return !quiet || status == cmdutil.ExitOwn || status == cmdutil.ExitFailed
 }
 
 // ExitStatus returns the command's exit status for the results that have been added.

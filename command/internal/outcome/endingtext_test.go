@@ -8,6 +8,22 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+func TestQuietExplainsOnlyAmbiguousStatuses(t *testing.T) {
+	for reason, want := range map[tasks.Code]bool{
+		tasks.Failed:   true, // as for missing or refused result files
+		tasks.Panic:    true,
+		tasks.Lost:     true,
+		tasks.Exit:     false,
+		tasks.Timeout:  false,
+		tasks.NotFound: false,
+	} {
+		task := &api.TaskStatus{State: tasks.StateFailed, Reason: reason, ExitCode: 1}
+		if got := needsMessage(task, true); got != want {
+			t.Errorf("with -q, a task that ended with %v gets a message: %t, want %t", reason, got, want)
+		}
+	}
+}
+
 func TestEndingNamesWorkersOnceAndOmitsLongPath(t *testing.T) {
 	const missing = "x: no such program in the PATH of the task"
 
