@@ -79,3 +79,32 @@ func TestUnaskedInputStaysOffTokenHost(t *testing.T) {
 		}
 	})
 }
+
+func TestMissingProgramMentionsTokenHostThatInputRuledOut(t *testing.T) {
+	inTokenPool(t, func(t *testing.T, p *savingPool) {
+		p.must(os.WriteFile("input", []byte("private"), 0o600))
+		in, err := os.Open("input")
+		p.must(err)
+		defer in.Close()
+		p.adjustEnv = func(e *command.Env) { e.Stdin = in }
+
+		for _, c := range []struct {
+			flags    string
+			status   int
+			mentions bool
+		}{
+			{"", 127, true},
+			{"", 1, false},
+			{"-trusted", 127, false},
+			{"-trusted=false", 127, false},
+			{"-on n3", 127, false},
+		} {
+			go func() { (<-p.started).exit <- c.status }()
+
+			output := p.run(c.status, "submit %s x", c.flags)
+			if got := strings.Contains(output, "worker token"); got != c.mentions {
+				t.Errorf("with %q and status %d, the output is %q; want a word on token hosts: %t", c.flags, c.status, output, c.mentions)
+			}
+		}
+	})
+}

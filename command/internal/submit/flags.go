@@ -22,6 +22,7 @@ type Options struct {
 	stdin bool
 
 	leavesInputUnsent bool // there may be standard input that the task doesn't get
+	skipsTokenHosts   bool // only a file on standard input keeps the job off hosts with a worker token
 	hasWarnedOfInput  bool
 
 	tty      bool

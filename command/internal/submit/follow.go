@@ -264,6 +264,7 @@ func (f *follower) result(e follow.Ending) {
 	f.closing.Add(e.Result)
 	f.Out.NoteTemp(f.id, e.Result)
 	f.sayHint(e.StreamEvent)
+	f.noteSkippedTokenHosts(e.Result)
 
 	for _, n := range e.Notes {
 		if f.endings.Several {

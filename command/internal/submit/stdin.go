@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
@@ -70,6 +71,7 @@ func (o *Options) keepInputOffTokenHosts(ctx context.Context, s *sender.Sender, 
 		return slices.ContainsFunc(choices.Workers, func(w api.DryRunWorker) bool { return w.Takes && w.TokenOnly == hasOnlyToken })
 	}
 	if needsTokenHost := takes(true) && (req.Target.Several() || !takes(false)); !needsTokenHost {
+		o.skipsTokenHosts = takes(true)
 		req.Target.Trusted = true
 		return
 	}
@@ -77,6 +79,17 @@ func (o *Options) keepInputOffTokenHosts(ctx context.Context, s *sender.Sender, 
 	b.Task.Stdin = nil
 	o.leavesInputUnsent = true
 	programs.MarkUnsentInput(&b.Task)
+}
+
+// noteSkippedTokenHosts explains why other workers weren't tried, if a task failed for something
+// that one of them might have: its program, or what its setup needs.
+func (f *follower) noteSkippedTokenHosts(t *api.TaskStatus) {
+	dependsOnWorker := outcome.ExitStatus(t) == cmdutil.ExitNotFound || t.Reason == tasks.SetupFailed
+	if f.o.skipsTokenHosts && dependsOnWorker {
+		f.Out.Flush() // the task's own message comes first
+		f.Env.Note("hosts with a worker token weren't tried, because standard input is a file; "+
+			"hint: add </dev/null if the task needs none, or let them have it with: %s", f.Env.LineWith("-stdin"))
+	}
 }
 
 // noteUnsentInput warns if there is data on standard input that the task won't receive, and reports
