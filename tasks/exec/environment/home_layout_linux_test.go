@@ -43,7 +43,8 @@ func TestTaskFindsNothingThatAnotherLeftInHome(t *testing.T) {
 			"ln -sfn /tmp .npm/_cacache",
 			"rm -r .local; mv go .local",
 			"rm .cargo/.package-cache; echo >.cargo/.package-cache",
-			"chmod 0 .gradle",
+			"chmod 0 .gradle", // this and the next lock out only a worker that isn't root
+			"echo >go/pkg/x; chmod 0 go/pkg go",
 		} {
 			w.printWithInput("cd; " + change)
 			if got := w.printWithInput(line); got != want {

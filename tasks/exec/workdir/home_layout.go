@@ -69,6 +69,22 @@ func (l *layout) completeHome(home *os.Root) error {
 	return nil
 }
 
+// unlockHome restores the modes of the planned directories in HOME, which a task may have made
+// unreadable. If that fails, so does reading them.
+func (l *layout) unlockHome(dir string) {
+	home, err := os.OpenRoot(dir)
+	if err != nil {
+		return
+	}
+	defer home.Close()
+
+	for _, e := range l.home.entries {
+		if info, err := home.Lstat(e.Name); err == nil && info.IsDir() && e.Mode.IsDir() {
+			home.Chmod(e.Name, e.Mode.Perm())
+		}
+	}
+}
+
 // homeTargets returns the targets of the links that were laid out in HOME, by name.
 func (l *layout) homeTargets() map[string]string {
 	if !l.isKept() {

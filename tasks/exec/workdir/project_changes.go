@@ -2,6 +2,8 @@ package workdir
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"path"
 	"path/filepath"
 	"runtime"
@@ -34,6 +36,10 @@ type projectCollector struct {
 func (c *collector) findChanges() error {
 	p := &projectCollector{collector: c, baseline: c.dir.baseline, kinds: map[string]changes.Kind{}, inGit: map[string][]string{}}
 	found, err := p.baseline.compare()
+	if errors.Is(err, fs.ErrPermission) && c.dir.layout.isKept() { // the snapshot then covers HOME too
+		c.dir.layout.unlockHome(c.dir.base)
+		found, err = p.baseline.compare()
+	}
 	if err != nil {
 		return err
 	}
