@@ -51,7 +51,7 @@ func TestScheduleContinuesAfterClockIsSet(t *testing.T) {
 				var s starts
 				withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
 					clock := b.withWrongClock()
-					b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: c.every})))
+					b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: c.every, Zone: "UTC"})))
 					time.Sleep(62 * time.Minute)
 
 					for _, ahead := range c.errors {
@@ -78,7 +78,7 @@ func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
 	var s starts
 	withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
 		clock := b.withWrongClock()
-		b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: "5 0 * * *"})))
+		b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: "5 0 * * *", Zone: "UTC"})))
 		time.Sleep(10 * time.Minute)
 
 		clock.set(-1000 * 24 * time.Hour)
