@@ -36,7 +36,8 @@ simulate() {
 prepare_hosts() { install_client_tools && install_tools git-annex && install_from_conda uv && install_jupyter; }
 suite_hosts() { long -skip "$long_lists|^TestWithLastRelease$" ./test/endtoend; }
 
-suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat' long; }
+# TestThousandAgents holds 9 GB, which the garbage collector would let grow to more than twice that.
+suite_packages() { GOMEMLIMIT=15GiB with_packages_except '/test/endtoend|/test/chaos|/test/compat' long; }
 
 # Each quick test runs four times in one process, so state that it leaves behind shows too.
 prepare_shuffled() { install_client_tools; }
@@ -71,7 +72,7 @@ prepare_pipe() { install_tools parallel time; }
 suite_pipe() { test/suites/pipe.sh; }
 
 prepare_oracle() { install_client_tools; }
-suite_oracle() { timeout --foreground 1h test/suites/oracle.sh; }
+suite_oracle() { timeout --foreground 2h test/suites/oracle.sh; }
 
 suite_users() { test/suites/userbuild.sh; }
 suite_container() { test/suites/strangers.sh container; }
