@@ -173,8 +173,10 @@ func needsMessage(t *api.TaskStatus, quiet bool) bool {
 		return false
 	}
 
-	// These two statuses don't say what happened, and ExitFailed looks like the program's own.
-	return !quiet || status == cmdutil.ExitOwn || status == cmdutil.ExitFailed
+	// A program that exited with 0 can still fail, as for a missing result. Its status then looks
+	// like the program's own. A function's error is its own.
+	failedAfterSuccess := t.Reason == tasks.Failed && !t.Kind.ReturnsValue()
+	return !quiet || status == cmdutil.ExitOwn || failedAfterSuccess
 }
 
 // ExitStatus returns the command's exit status for the results that have been added.

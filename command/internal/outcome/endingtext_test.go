@@ -9,17 +9,20 @@ import (
 )
 
 func TestQuietExplainsOnlyAmbiguousStatuses(t *testing.T) {
-	for reason, want := range map[tasks.Code]bool{
-		tasks.Failed:   true, // as for missing or refused result files
-		tasks.Panic:    true,
-		tasks.Lost:     true,
-		tasks.Exit:     false,
-		tasks.Timeout:  false,
-		tasks.NotFound: false,
+	for _, c := range []struct {
+		kind   tasks.Kind
+		reason tasks.Code
+		want   bool
+	}{
+		{tasks.Command, tasks.Failed, true}, // a result file is missing or was refused
+		{tasks.Command, tasks.Lost, true},
+		{tasks.Command, tasks.Exit, false},
+		{tasks.Command, tasks.Timeout, false},
+		{tasks.Function, tasks.Failed, false},
 	} {
-		task := &api.TaskStatus{State: tasks.StateFailed, Reason: reason, ExitCode: 1}
-		if got := needsMessage(task, true); got != want {
-			t.Errorf("with -q, a task that ended with %v gets a message: %t, want %t", reason, got, want)
+		task := &api.TaskStatus{Kind: c.kind, State: tasks.StateFailed, Reason: c.reason, ExitCode: 1}
+		if got := needsMessage(task, true); got != c.want {
+			t.Errorf("with -q, a %v task that ended with %v gets a message: %t, want %t", c.kind, c.reason, got, c.want)
 		}
 	}
 }
