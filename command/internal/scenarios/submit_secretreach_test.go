@@ -102,8 +102,8 @@ func TestMissingProgramMentionsTokenHostThatInputRuledOut(t *testing.T) {
 			go func() { (<-p.started).exit <- c.status }()
 
 			output := p.run(c.status, "submit %s x", c.flags)
-			if got := strings.Contains(output, "worker token"); got != c.mentions {
-				t.Errorf("with %q and status %d, the output is %q; want a word on token hosts: %t", c.flags, c.status, output, c.mentions)
+			if got := strings.Contains(output, "standard input is a file"); got != c.mentions {
+				t.Errorf("with %q and status %d, the output is %q; want it to blame the input: %t", c.flags, c.status, output, c.mentions)
 			}
 		}
 	})
