@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
@@ -45,6 +46,9 @@ func TestSavedDefaultsConfigureNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o, got := configuredBy(t, "-config", cmdtest.WriteFile(t, "saved.json", file))
+			if got.SecretFile == secret.SourceOf("", cmdtest.Getenv()).Find() { // this machine's default, if it has one
+				got.SecretFile = ""
+			}
 
 			if !reflect.DeepEqual(got, want) || len(o.warnings()) > 0 {
 				t.Errorf("the file gives\n%+v\nwith the warnings %q; want\n%+v", got, o.warnings(), want)
