@@ -152,7 +152,16 @@ suite_model() { model 500; }
 suite_nights() { nights 100; }
 suite_crossing() { crossing 500; }
 suite_scale() { scale 10,100; }
-suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
+
+# The example starts an agent, which would otherwise create this machine's default secret.
+suite_tracing() (
+  dir=$(mktemp -d) || exit
+  trap 'rm -rf "$dir"' EXIT
+
+  . test/tools/ownsecret.sh
+  test/tools/build.sh "$dir/scagent" && use_own_secret "$dir/scagent" "$dir/secret" || exit
+  cd docs/examples/tracing && go test ./... && go run .
+)
 
 suite_vet() {
   local os module
