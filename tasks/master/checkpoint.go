@@ -67,6 +67,7 @@ type checkpoint struct {
 	durable   bool
 	problem   string                           // why the latest state wasn't saved, see tasks.SavedCheckpoint
 	transfers map[wire.Key]*checkpointTransfer // downloads in progress, by attempt
+	lostParts []string                         // hashes of results that are gone, but that a worker may assume to be here
 }
 
 // of returns the checkpoint of t, creating an empty one if necessary.

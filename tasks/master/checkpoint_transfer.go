@@ -133,7 +133,7 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 
 	for {
 		link := x.link
-		earlier := earlierBlobsOf(c.Copies)
+		earlier := c.earlierBlobs()
 
 		m.mu.Unlock()
 		fetched, err := x.fetch(ctx, earlier, c.durable)
@@ -146,15 +146,22 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 	}
 }
 
-// earlierBlobs lists the hashes of earlier copies' blobs. Chunks that they contain needn't be
-// downloaded again.
+// earlierBlobs lists the hashes of earlier copies' blobs.
 type earlierBlobs struct {
+	// Chunks that these contain needn't be downloaded again.
 	states  []string
 	outputs []string
+
+	handedOver []string // the results that a worker needn't have kept
 }
 
-func earlierBlobsOf(copies []record.CheckpointCopy) (e earlierBlobs) {
-	for _, saved := range copies {
+func (c *checkpoint) earlierBlobs() earlierBlobs {
+	e := earlierBlobs{handedOver: slices.Clone(c.lostParts)}
+	for _, saved := range c.Copies {
+		for _, part := range saved.Results.Parts() {
+			e.handedOver = append(e.handedOver, part.Blob)
+		}
+
 		e.states = append(e.states, saved.Blob)
 		if r := saved.Results; r != nil && r.Output.Bytes != nil {
 			e.outputs = append(e.outputs, r.Output.Bytes.Blob)
@@ -176,6 +183,7 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 			isUseless := lacksState || store.Gone(part)
 			if isUseless {
 				store.Discard(&part)
+				c.lostParts = append(c.lostParts, part.Blob)
 			}
 			return isUseless
 		})
@@ -186,7 +194,8 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 }
 
 // fetch downloads and holds the copy and its results. Because the state matters more, it skips
-// results that don't fit on the disk, or that the worker wrongly assumes this node to have.
+// results that don't fit on the disk, or that this node has lost after the worker handed them over.
+// Any other missing result fails the whole copy, so that it doesn't replace a complete one.
 func (x *checkpointTransfer) fetch(ctx context.Context, earlier earlierBlobs, durable bool) (record.CheckpointCopy, error) {
 	held := record.CheckpointCopy{Blob: x.copy.Blob, Size: x.copy.Size, Ran: x.copy.Ran}
 	results := x.copy.Results
@@ -206,7 +215,8 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier earlierBlobs, du
 		}
 
 		err := x.fetchBlob(ctx, part, versions, durable)
-		if err != nil && !errors.Is(err, taskerr.ErrBlobNotFound) && !x.m.cfg.Contents.Full(err) {
+		isLost := errors.Is(err, taskerr.ErrBlobNotFound) && slices.Contains(earlier.handedOver, part.Blob)
+		if err != nil && !isLost && !x.m.cfg.Contents.Full(err) {
 			broken = err
 		}
 		return err != nil
@@ -251,12 +261,18 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, fetched record.Checkpoi
 
 	switch {
 	case m.closed: // the worker reports it again after the master restarts
-	case err == nil || !isCurrent:
+	case err == nil || !isCurrent || isWithdrawn(err):
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointUnwanted)
 	case x.link.Err() == nil: // otherwise the worker reports it again on the next link
 		m.checkpoints.noteProblem(c, x.key.Task, fmt.Sprintf("%s could not store it: %v", m.hostName(), err))
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointFailed)
 	}
+}
+
+// isWithdrawn reports whether a download failed because the worker has discarded the copy, as it
+// does when the attempt succeeds.
+func isWithdrawn(err error) bool {
+	return errors.Is(err, taskerr.ErrBlobNotFound) && !errors.Is(err, taskerr.ErrBlobDamaged)
 }
 
 // keepLocked makes the downloaded copy the best one. The previous best copy is kept as a fallback.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/membership"
@@ -107,5 +108,73 @@ func TestOutputOfSeveralAttemptsGetsNoticeEvenIfQuiet(t *testing.T) {
 		fmt.Fprintln(r.stdout, "row")
 		r.exit <- 0
 		p.wantSaid(0, "attach -q "+id, "appear twice\nscagent: note: any output")
+	})
+}
+
+// The worker discards its copies when the task succeeds, even one that the master has half fetched.
+func TestCopyThatSuccessInterruptsDoesNotReplaceWholeOne(t *testing.T) {
+	const delay = 100 * time.Millisecond
+
+	for afterCopy := delay; afterCopy < 12*delay; afterCopy += 2 * delay {
+		t.Run(afterCopy.String(), func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				id := p.detach("-out *.png")
+				r := p.next("")
+				secondCopy := time.Now().Add(20 * time.Second)
+
+				for _, frame := range []string{"1", "2"} {
+					fmt.Fprintln(r.stdout, "row", frame)
+					r.write(frame+".png", "frame "+frame)
+					r.save(frame)
+					if frame == "1" {
+						awaitCopy()
+					}
+				}
+
+				p.Delay(delay)
+				p.Net.SetRate(p.Host(r.node), 100_000)
+				time.Sleep(time.Until(secondCopy) + afterCopy)
+				r.write("slow.png", string(noise(2<<20)))
+				r.exit <- 0
+
+				time.Sleep(5 * time.Second)
+				if got := p.run(0, "status -json %s", id); strings.Contains(got, `"problem"`) {
+					t.Errorf("status reports a problem:\n%s", got)
+				}
+				p.run(0, "cancel %s", id)
+				p.run(130, "wait %s", id)
+
+				p.run(0, "retry %s", id)
+				r = <-p.started
+				if r.read("state") == "1" {
+					fmt.Fprintln(r.stdout, "row 2")
+					r.write("2.png", "frame 2")
+				}
+				r.exit <- 0
+
+				if got := p.scagent("attach", "-q", id); got.status != 0 || got.stdout != "row 1\nrow 2\n" {
+					t.Errorf("attach = %+v, want both rows", got)
+				}
+				p.wantFrames("1.png", "2.png")
+			})
+		})
+	}
+}
+
+func TestStateIsSavedAlthoughMasterHasLostEarlierFile(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("-out *.png")
+		r := p.next("")
+		r.write("1.png", "the first frame")
+		r.save("1")
+		awaitCopy()
+
+		p.harmBlobsWith("the first frame", os.Remove)
+		r.save("2")
+		r.exit <- 1
+		p.run(1, "wait %s", id)
+
+		p.run(0, "retry %s", id)
+		p.next("2")
 	})
 }
