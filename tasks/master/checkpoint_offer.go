@@ -79,17 +79,23 @@ func (t *task) nameRemedyForLostResults(o *tasks.Outcome) {
 
 // checkpointGivesWay frees disk space for the output files of a successful task by removing its
 // checkpoint, and reports whether it did. It only does so if the checkpoint contains results. Those
-// may be as large as the output files, and would otherwise never be removed.
+// may be as large as the output files, and would otherwise never be removed. The checkpoint stays
+// if the files would still not fit, because the task may yet be cancelled or lose its worker.
 func (f *outputFetch) checkpointGivesWay() bool {
 	m := f.w.m
 	defer m.cfg.Contents.Settle()
+
+	missing := filesSize(f.outcome.Outputs)
+	if store, ok := m.cfg.Contents.(outputContents); ok {
+		missing -= store.FreeBytes()
+	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	c := m.checkpoints.byTask[f.t.ID]
 	hasResults := c != nil && len(c.Copies) > 0 && len(c.Copies[0].Results.Parts()) > 0
-	if !hasResults || f.outcome.Code != tasks.OK || !f.isWantedLocked() {
+	if !hasResults || c.bytes() < missing || f.outcome.Code != tasks.OK || !f.isWantedLocked() {
 		return false
 	}
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
 func overwrite(path string) error {
@@ -177,4 +178,32 @@ func TestStateIsSavedAlthoughMasterHasLostEarlierFile(t *testing.T) {
 		p.run(0, "retry %s", id)
 		p.next("2")
 	})
+}
+
+func TestCheckpointMakesRoomForResultOnlyIfThatIsEnough(t *testing.T) {
+	const stateBytes = 1 << 20
+
+	for resultBytes, wantsKept := range map[int]bool{stateBytes / 2: false, 2 * stateBytes: true} {
+		t.Run(fmt.Sprint(resultBytes), func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				id := p.detach("-out *.png")
+				r := p.next("")
+				fmt.Fprintln(r.stdout, "row")
+				r.save(string(noise(stateBytes)))
+				awaitCopy()
+
+				full := filepath.Join(p.stateDir(submitter), "blobs")
+				fulldisk.Fill(full)
+				defer fulldisk.Free(full)
+
+				r.write("1.png", string(noise(resultBytes)))
+				r.exit <- 0
+				time.Sleep(time.Minute)
+
+				if got := p.status(id).Checkpoint; (got != nil) != wantsKept {
+					t.Errorf("while the result waits for room, the checkpoint is %+v", got)
+				}
+			})
+		})
+	}
 }
