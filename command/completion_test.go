@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -73,8 +74,19 @@ func TestCompletionFromAgent(t *testing.T) {
 		{"zsh", "logs -f *", short},
 		{"zsh", "tasks -after *", short},
 	} {
-		if got := strings.Join(offered(t, c.shell, addr, split(c.args)...), " "); got != c.want {
+		if got := strings.Join(offeredInTime(t, c.shell, addr, split(c.args)...), " "); got != c.want {
 			t.Errorf("%s: scagent %s: %q, want %q", c.shell, c.args, got, c.want)
+		}
+	}
+}
+
+// offeredInTime is like offered, but asks again if completion may have given up on a slow agent.
+func offeredInTime(t *testing.T, shell, addr string, args ...string) []string {
+	t.Helper()
+	for {
+		began := time.Now()
+		if words := offered(t, shell, addr, args...); time.Since(began) < completionTimeout || len(words) > 0 {
+			return words
 		}
 	}
 }
