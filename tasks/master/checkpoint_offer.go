@@ -93,9 +93,13 @@ func (f *outputFetch) checkpointGivesWay() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	if f.outcome.Code != tasks.OK || !f.isWantedLocked() {
+		return false
+	}
+
 	c := m.checkpoints.byTask[f.t.ID]
 	hasResults := c != nil && len(c.Copies) > 0 && len(c.Copies[0].Results.Parts()) > 0
-	if !hasResults || c.bytes() < missing || f.outcome.Code != tasks.OK || !f.isWantedLocked() {
+	if !hasResults || c.bytes() < missing {
 		return false
 	}
 
