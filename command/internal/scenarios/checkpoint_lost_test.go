@@ -180,6 +180,25 @@ func TestStateIsSavedAlthoughMasterHasLostEarlierFile(t *testing.T) {
 	})
 }
 
+func TestStateIsSavedAlthoughMasterHasGivenUpEarlierCopy(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("-out *.png")
+		r := p.next("")
+		r.write("1.png", "the first frame")
+		r.save("the first state")
+		awaitCopy()
+
+		p.harmBlobsWith("the first", os.Remove)
+		p.run(1, "fetch %s", id) // makes the master notice the loss
+		r.save("2")
+		r.exit <- 1
+		p.run(1, "wait %s", id)
+
+		p.run(0, "retry %s", id)
+		p.next("2")
+	})
+}
+
 func TestCheckpointMakesRoomForResultOnlyIfThatIsEnough(t *testing.T) {
 	const stateBytes = 1 << 20
 
