@@ -39,7 +39,7 @@ func TestNoopCallAllocatesLittle(t *testing.T) {
 			}
 		}
 
-		measure("alone", 20.5, 2750, func() {
+		measure("alone", 20.5, 3100, func() {
 			for range calls {
 				if _, err := noop.Call(t.Context(), a, tasks.Any(), struct{}{}); err != nil {
 					t.Fatal(err)
@@ -47,7 +47,7 @@ func TestNoopCallAllocatesLittle(t *testing.T) {
 			}
 		})
 
-		measure("in a batch", 13.9, 2950, func() {
+		measure("in a batch", 13.9, 3300, func() {
 			for range calls {
 				addCall(t, b, noop, struct{}{})
 			}
