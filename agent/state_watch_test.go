@@ -29,13 +29,13 @@ func TestMovedQueueWaitsForSearch(t *testing.T) {
 		}
 	}))
 	c.WaitMembers(t)
-	submit := func(from int, to string) (*master.Run, error) {
-		return c.Agent(from).Submit(t.Context(), agentlab.Submission(tasks.Task{Kind: tasks.Function, Name: "gate"}, tasks.On(to)))
+	submit := func(from *agent.Agent, to string) (*master.Run, error) {
+		return from.Submit(t.Context(), agentlab.Submission(tasks.Task{Kind: tasks.Function, Name: "gate"}, tasks.On(to)))
 	}
 	var last *master.Run
 	for range 3 { // n1 has 2 slots
 		var err error
-		if last, err = submit(2, "n1"); err != nil {
+		if last, err = submit(c.Agent(2), "n1"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -46,12 +46,12 @@ func TestMovedQueueWaitsForSearch(t *testing.T) {
 	}
 
 	c.Restart(t, 2)
-	refused := make(chan error)
+	moved, refused := c.Agent(2), make(chan error)
 	go func() {
-		_, err := submit(2, "n1")
+		_, err := submit(moved, "n1")
 		refused <- err
 	}()
-	other, err := submit(1, "n2")
+	other, err := submit(c.Agent(1), "n2")
 	if err == nil {
 		_, err = other.Wait(t.Context())
 	}
