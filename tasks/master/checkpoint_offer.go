@@ -81,14 +81,11 @@ func (t *task) nameRemedyForLostResults(o *tasks.Outcome) {
 // checkpoint, and reports whether it did. It only does so if the checkpoint contains results. Those
 // may be as large as the output files, and would otherwise never be removed. The checkpoint stays
 // if the files would still not fit, because the task may yet be cancelled or lose its worker.
-func (f *outputFetch) checkpointGivesWay() bool {
+func (f *outputFetch) checkpointGivesWay(files demand) bool {
 	m := f.w.m
 	defer m.cfg.Contents.Settle()
 
-	missing := filesSize(f.outcome.Outputs)
-	if store, ok := m.cfg.Contents.(outputContents); ok {
-		missing -= store.FreeBytes()
-	}
+	missing := m.room.shortage(files).Bytes
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -37,6 +37,7 @@ type outputFetch struct {
 	unsynced   []tasks.OutputFile // files that are downloaded and held, but not yet synced to disk
 	isOwnValue bool               // the only file is a return value, which only the waiting caller can read
 	wasFull    bool               // the last download failed because the disk was full
+	hasWaited  bool               // the files have waited for disk space, so the run starts no tasks until they are stored
 }
 
 // startFetch starts the goroutine that fetches the files in o, the outcome of a.
@@ -210,11 +211,9 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 // cancelled.
 func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 	m, t := f.w.m, f.t
-	files := f.outcome.Outputs
 
-	waits := false
 	defer func() {
-		if waits {
+		if f.hasWaited {
 			m.mu.Lock()
 			defer m.scheduleAndUnlock()
 			f.waitForRoomLocked(-1)
@@ -234,18 +233,20 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 			continue
 		}
 
-		made := m.room.free(demand{fileBytes: filesSize(files), hasRun: true})
+		files := demand{fileBytes: filesSize(f.outcome.Outputs), hasRun: true}
+		made := m.room.free(files)
 		if !made {
-			made = f.checkpointGivesWay()
+			made = f.checkpointGivesWay(files)
 		}
-		if !made && !waits {
-			waits = true
+		if !made && !f.hasWaited {
+			f.hasWaited = true
 			m.mu.Lock()
 			f.waitForRoomLocked(1)
 			m.mu.Unlock()
 			m.cfg.log().Warn("tasks: a task's files are waiting for disk space", "task", t.ID, "cause", err)
 		}
 		if !made {
+			f.showLackOfRoom(true)
 			select {
 			case <-time.After(roomInterval):
 			case <-ctx.Done():
@@ -276,6 +277,14 @@ func (f *outputFetch) waitForRoomLocked(n int) {
 	f.w.m.room.waitingFetches += n
 	t.allocExtra().waitsForRoom = n > 0
 	f.w.m.sched.Suspend(&t.run.Group, t.Class, e.noRoom > 0)
+}
+
+// showLackOfRoom sets whether the task's status says that its files are waiting for disk space.
+func (f *outputFetch) showLackOfRoom(lacks bool) {
+	f.w.m.mu.Lock()
+	defer f.w.m.mu.Unlock()
+
+	f.t.allocExtra().waitsForRoom = lacks
 }
 
 // loadValue reads the value of a function that arrived as a file into the outcome of an ephemeral
@@ -371,6 +380,10 @@ func (f *outputFetch) fetchIfRoom(ctx context.Context, files []tasks.OutputFile)
 			return err
 		}
 		defer done()
+	}
+
+	if f.hasWaited {
+		f.showLackOfRoom(false)
 	}
 
 	err := f.fetchFiles(ctx, files)

@@ -176,6 +176,7 @@ func (f *files) lead(ctx context.Context, m Master) {
 
 	f.master = m
 	for hash := range f.held {
+		f.store.ForgetPuts(hash) // the replica's download counts as one, which no client would withdraw
 		f.store.Release(hash)
 	}
 	clear(f.held)

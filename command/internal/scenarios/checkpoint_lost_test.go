@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
@@ -36,14 +37,20 @@ func (p *savingPool) failAfterFirstFrame() string {
 
 // harmBlobsWith calls harm for the blobs of all agents that contain a text.
 func (p *savingPool) harmBlobsWith(text string, harm func(path string) error) {
-	paths, err := filepath.Glob(filepath.Join(p.dir, "*", "blobs", "*"))
+	for _, path := range p.blobsWith("*", text) {
+		p.must(harm(path))
+	}
+}
+
+// blobsWith returns the blobs that contain a text, in the directories that match a pattern.
+func (p *savingPool) blobsWith(dirs, text string) []string {
+	paths, err := filepath.Glob(filepath.Join(p.dir, dirs, "blobs", "*"))
 	p.must(err)
 
-	for _, path := range paths {
-		if content, _ := os.ReadFile(path); strings.Contains(string(content), text) {
-			p.must(harm(path))
-		}
-	}
+	return slices.DeleteFunc(paths, func(path string) bool {
+		content, _ := os.ReadFile(path)
+		return !strings.Contains(string(content), text)
+	})
 }
 
 func (p *savingPool) wantFrames(want ...string) {
@@ -225,4 +232,64 @@ func TestCheckpointMakesRoomForResultOnlyIfThatIsEnough(t *testing.T) {
 			})
 		})
 	}
+}
+
+var threeKeepers = []string{"n4", "n5", "n6"}
+
+// keeperNodes returns the numbers of those of threeKeepers that are, or are not, the leader.
+func (p *savingPool) keeperNodes(lead bool) (nodes []int) {
+	for i, k := range p.Agent(submitter).Keepers(p.t.Context()).Keepers {
+		if (k.State == api.KeeperLeader) == lead {
+			nodes = append(nodes, 4+i)
+		}
+	}
+	return nodes
+}
+
+func TestCheckpointStaysIfResultWouldNotFitOnOtherKeepers(t *testing.T) {
+	inSavingPool(t, threeKeepers, func(t *testing.T, p *savingPool) {
+		id := p.detach("-out *.png")
+		r := p.next("")
+		fmt.Fprintln(r.stdout, "row")
+		r.save("1")
+		awaitCopy()
+
+		for _, node := range p.keeperNodes(false) {
+			full := filepath.Join(p.stateDir(node), "pool", "blobs")
+			fulldisk.Fill(full)
+			defer fulldisk.Free(full)
+		}
+
+		r.write("1.png", string(noise(1<<20)))
+		r.exit <- 0
+		time.Sleep(time.Minute)
+
+		p.run(0, "cancel %s", id)
+		p.run(130, "wait %s", id)
+		p.run(0, "retry %s", id)
+		p.next("1")
+	})
+}
+
+// A task's result files may be waiting for that space.
+func TestNewLeaderFreesSpaceOfCheckpointAtOnce(t *testing.T) {
+	inSavingPool(t, threeKeepers, func(t *testing.T, p *savingPool) {
+		id := p.detach("")
+		r := p.next("")
+		r.save("the only state")
+		awaitCopy()
+
+		leader := p.keeperNodes(true)[0]
+		p.Kill(leader)
+		p.must(os.RemoveAll(p.stateDir(leader)))
+		time.Sleep(time.Minute)
+
+		r.exit <- 0
+		p.run(0, "wait %s", id)
+		time.Sleep(time.Minute)
+
+		if left := p.blobsWith("*/pool", "the only state"); len(left) > 0 {
+			t.Errorf("the keepers still have %q", left)
+		}
+	})
 }

@@ -162,6 +162,16 @@ func (s *Store) Withdraw(hash string) {
 	}
 }
 
+// ForgetPuts lets Discard remove a blob at once, as it does after Open. Release still waits for
+// Grace.
+func (s *Store) ForgetPuts(hash string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.blobs[hash]; e != nil {
+		e.puts = 0
+	}
+}
+
 // Discard releases a blob that no task will use again. Unlike Release, it removes the blob at once,
 // unless it is in the cache, or others hold it or have put it within Grace.
 func (s *Store) Discard(hash string) {
