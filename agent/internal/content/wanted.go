@@ -113,18 +113,24 @@ func (s *Store) want(c *tasks.Content, n int) {
 	}
 }
 
-// keepPinned sends the changes of a set to its holder, until the set is empty.
+// keepPinned sends the changes of a set to its holder, until the set is empty and the holder has
+// dropped its pins, either on request or because they have expired.
 func (s *Store) keepPinned(holder string, set *wantedSet) {
 	w := &s.wanted
 	pinned := map[string]bool{}
 	failures := 0
+	var expiry time.Time // when the holder drops the pins by itself, at the latest
 
 	for wake.Wait(w.ctx, time.After(pinDelay)) {
 		change := w.catchUp(pinned, set)
 		change.Master = s.Node
+		if len(pinned) > 0 {
+			expiry = time.Now().Add(pinTime)
+		}
 
 		pause := renewInterval
-		if err := s.sendPins(w.ctx, holder, change); err != nil {
+		err := s.sendPins(w.ctx, holder, change)
+		if err != nil {
 			clear(pinned)
 			failures++
 			pause = pinPauses.Nth(failures)
@@ -132,7 +138,8 @@ func (s *Store) keepPinned(holder string, set *wantedSet) {
 			failures = 0
 		}
 
-		if len(pinned) == 0 {
+		mayHavePins := len(pinned) > 0 || err != nil && time.Now().Before(expiry)
+		if !mayHavePins {
 			if ended := w.endIfEmpty(holder); ended {
 				return
 			}
