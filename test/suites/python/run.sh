@@ -67,6 +67,7 @@ await() {
   until "$@" >/dev/null 2>&1; do
     if [ $SECONDS -gt $deadline ]; then
       tail "$work"/*.log
+      "$@" || true # shows why it fails
       echo "gave up waiting for: $*"
       exit 1
     fi
@@ -104,7 +105,7 @@ nothing_is_in_use() {
   local i entries
   for i in 1 2 3; do
     entries=$(on "$i" scagent cache 2>&1) || return
-    [[ $entries != *"in use"* ]] || return
+    ! grep "in use" <<<"$entries" || return
   done
 }
 
