@@ -128,7 +128,7 @@ class Libraries(Case):
             house = blend("house", ["navy", "gold"]).with_extremes(over="red")
             colormaps.register(house)
         """)
-        self.check("""
+        output = self.output("""
             import theme, matplotlib.pyplot as plt
             plt.rcParams["image.cmap"] = "house"
 
@@ -141,6 +141,10 @@ class Libraries(Case):
                 for imports in False, True:
                     assert pool.submit(draw, imports).result() == draw(False)
         """)
+
+        # Matplotlib logs this if its first import takes more than 5 seconds.
+        slow = "Matplotlib is building the font cache; this may take a moment."
+        self.assertLessEqual(set(output.splitlines()), {slow})
 
     def test_setting_stays_if_a_worker_lacks_what_it_names(self) -> None:
         self.write("site-packages/engine.py", "")
