@@ -35,8 +35,7 @@ type Project struct {
 	// (see project.KeptChanges).
 	KeepsChanges bool
 
-	// AllowsLooseFiles says that the caller adds no inputs of its own (see project.LooseFiles). It
-	// may be changed until Upload.
+	// AllowsLooseFiles says that the caller adds no inputs of its own (see project.LooseFiles).
 	AllowsLooseFiles bool
 
 	Warn func(string) // receives warnings that results may be wrong; defaults to Shared.Note

@@ -4,12 +4,14 @@ package scenarios
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 func TestMisplacedFieldInTaskFileIsNotBlamedOnAgent(t *testing.T) {
@@ -26,13 +28,14 @@ func TestMisplacedFieldInTaskFileIsNotBlamedOnAgent(t *testing.T) {
 
 func TestAgentBeforeLastReleaseIsRefused(t *testing.T) {
 	l := cmdtest.NewResultLab(t, func(context.Context, *tasks.Attempt, string) tasks.Outcome { return tasks.Outcome{} })
+	want := fmt.Sprintf("only with release %d or later\nscagent: hint: upgrade it, and restart its agent", release.Oldest)
 
 	for _, line := range []string{"submit true", "map true ::: a"} {
-		l.Self.Release = 10
+		l.Self.Release = release.Oldest - 1
 		_, said := l.RunLine(line, cmdutil.ExitOwn)
-		cmdtest.WantMessage(t, said, "only with release 11 or later\nscagent: hint: upgrade it, and restart its agent")
+		cmdtest.WantMessage(t, said, want)
 
-		l.Self.Release = 11
+		l.Self.Release = release.Oldest
 		l.RunLine(line, cmdutil.ExitOK)
 	}
 }

@@ -3,7 +3,6 @@ package sender
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -21,7 +20,6 @@ import (
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Sender is what a command needs to submit a run and to print its events.
@@ -62,9 +60,6 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 				return 0, err
 			}
 			e.NoteJoinError(&info)
-			if err := suitAgent(b, &info); err != nil {
-				return 0, err
-			}
 		}
 
 		if err := o.ResolveHosts(ctx, e, c); err != nil {
@@ -146,18 +141,4 @@ func (s *Sender) NewResumer(run tasks.ID, patience time.Duration) *jobstream.Res
 	r := follow.NewResumer(s.Env, run, patience)
 	r.GivesUp = s.Stop.Signalled
 	return r
-}
-
-// suitAgent handles a project for an agent that hasn't been restarted since an upgrade. It would ignore
-// cache directories, and its retry would keep the old loose files.
-func suitAgent(b *taskbuild.Builder, info *api.Info) error {
-	if b.Project == nil || info.Release >= release.Current {
-		return nil
-	}
-
-	b.Project.AllowsLooseFiles = false
-	if len(b.Task.Project.CacheDirs) > 0 {
-		return fmt.Errorf("the agent on %s is too old for -cache-dir; hint: restart it with this version of scagent", info.Name)
-	}
-	return nil
 }

@@ -8,9 +8,9 @@ type Number uint8
 
 const (
 	// Current is the release of this program.
-	Current = 12
+	Current = 13
 	// Oldest is the oldest release that this one shares a pool with.
-	Oldest = 11
+	Oldest = 12
 )
 
 // Check returns an error if the agent on the named host, which runs release n, is too old for a
