@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
 )
@@ -120,9 +119,6 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
 	k.cacheDirs = cacheDirsOf(&sub.Task)
-	if outside.Restricts(&sub.Task) || k.cacheDirs != "" {
-		k.release = outside.FirstRelease
-	}
 	if isLone(sub, group) {
 		k.lone = true
 		k.from = sub.Options.From

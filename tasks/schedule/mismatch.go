@@ -37,10 +37,8 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 		return tasks.Mismatch{Code: tasks.MismatchUndescribed}
 	case w.Info.TooOld:
 		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this pool"}
-	case w.Info.Release < k.release && k.cacheDirs != "":
-		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "-cache-dir"}
 	case w.Info.Release < k.release:
-		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "files or environments outside the project"}
+		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this job"}
 	case !slices.Contains(w.Info.Kinds, k.kind):
 		return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(k.kind)}
 	case k.ship != "" && k.ship != w.Info.Ships:

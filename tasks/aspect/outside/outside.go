@@ -2,19 +2,10 @@ package outside
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
-
-// FirstRelease is the first release whose workers check the needs of a task.
-const FirstRelease = 12
-
-// Restricts reports whether only some workers can run t.
-func Restricts(t *tasks.Task) bool {
-	return len(FilesOf(t)) > 0 || slices.ContainsFunc(EnvironmentsOf(t), func(e Environment) bool { return e.IsRequired })
-}
 
 // setList stores a list in a note. It does not change other copies of t.
 func setList[T any](t *tasks.Task, key taskmeta.Key, list []T) {
