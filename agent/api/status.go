@@ -228,7 +228,7 @@ func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
 			ExitCode:   r.Exit,
 			Signal:     r.Signal,
 			Error:      r.Text,
-			Cause:      r.Cause,
+			Cause:      s.Cause,
 			StartedAt:  s.StartedAt,
 			FinishedAt: s.FinishedAt,
 		})

@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -96,7 +95,7 @@ func Of(t *api.TaskStatus, c Context) []Notice {
 		return nil
 	}
 
-	r := &reading{Context: c, task: t, cause: oldtext.CompleteCause(t.Cause, cmp.Or(t.Error, t.Notice)).OrZero()}
+	r := &reading{Context: c, task: t, cause: t.Cause.OrZero()}
 	r.Name = cmp.Or(c.Name, "task "+t.ID.Short())
 
 	r.readRemarks()

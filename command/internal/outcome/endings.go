@@ -144,7 +144,7 @@ var longPath = text.MustCompile(`(in the PATH of the task), "(?:[^"\\]|\\.){40,}
 // still shows.
 func endingText(label, failure string, t *api.TaskStatus) string {
 	failure = withAdvice(longPath.ReplaceAllString(failure, "$1"), t)
-	if namesWorkers := causeOf(t).FailedOn != ""; namesWorkers {
+	if namesWorkers := t.Cause.OrZero().FailedOn != ""; namesWorkers {
 		return failure
 	}
 	return label + ": " + failure

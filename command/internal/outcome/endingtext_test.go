@@ -31,17 +31,33 @@ func TestEndingNamesWorkersOnceAndOmitsLongPath(t *testing.T) {
 	const missing = "x: no such program in the PATH of the task"
 
 	for _, c := range []struct {
-		reason     tasks.Code
-		text, want string
+		reason tasks.Code
+		text   string
+		cause  tasks.Cause
+		want   string
 	}{
-		{tasks.SetupFailed, "setup failed with exit 1: oops (on n1, n2" + tasks.NoWorkerLeftText, "setup failed on n1, n2 with exit 1: oops"},
-		{tasks.SetupFailed, "setup failed; hint: h (on n1; with another error on n2" + tasks.NoWorkerLeftText,
-			"setup failed on n1; note: it failed with another error on n2; hint: h"},
-		{tasks.BadInput, "can't clone (on n1, n2" + tasks.NoWorkerLeftText, "can't clone (on n1, n2)"},
-		{tasks.NotFound, missing + `, "/bin"`, "n1: exit 127: " + missing + `, "/bin"`},
-		{tasks.NotFound, missing + `, "` + strings.Repeat("/bin:", 20) + `"`, "n1: exit 127: " + missing},
+		{
+			reason: tasks.SetupFailed,
+			text:   "setup failed with exit 1: oops (on n1, n2" + tasks.NoWorkerLeftText,
+			cause:  tasks.Cause{PrepareError: "setup failed with exit 1: oops", FailedOn: "n1, n2"},
+			want:   "setup failed on n1, n2 with exit 1: oops",
+		},
+		{
+			reason: tasks.SetupFailed,
+			text:   "setup failed; hint: h (on n1; with another error on n2" + tasks.NoWorkerLeftText,
+			cause:  tasks.Cause{PrepareError: "setup failed; hint: h", FailedOn: "n1", FailedOtherwiseOn: "n2"},
+			want:   "setup failed on n1; note: it failed with another error on n2; hint: h",
+		},
+		{
+			reason: tasks.BadInput,
+			text:   "can't clone (on n1, n2" + tasks.NoWorkerLeftText,
+			cause:  tasks.Cause{PrepareError: "can't clone", FailedOn: "n1, n2"},
+			want:   "can't clone (on n1, n2)",
+		},
+		{reason: tasks.NotFound, text: missing + `, "/bin"`, want: "n1: exit 127: " + missing + `, "/bin"`},
+		{reason: tasks.NotFound, text: missing + `, "` + strings.Repeat("/bin:", 20) + `"`, want: "n1: exit 127: " + missing},
 	} {
-		task := &api.TaskStatus{State: tasks.StateFailed, Reason: c.reason, Error: c.text}
+		task := &api.TaskStatus{State: tasks.StateFailed, Reason: c.reason, Error: c.text, Cause: &c.cause}
 		if got := endingText("n1", FailureText(task), task); got != c.want {
 			t.Errorf("the message for %q is %q, want %q", c.text, got, c.want)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -172,13 +171,10 @@ func TargetText(t *api.TaskStatus) string {
 	return render.JoinNonEmpty(": ", words, errorText(t))
 }
 
-// causeOf returns the cause of a task's failure, with the fields that only its text may have.
-func causeOf(t *api.TaskStatus) tasks.Cause { return oldtext.CompleteCause(t.Cause, t.Error).OrZero() }
-
 // errorText returns a task's error, escaped for printing. When a task has run out of workers to
 // try, it puts the list of those workers where it reads better than at the end.
 func errorText(t *api.TaskStatus) string {
-	cause := causeOf(t)
+	cause := t.Cause.OrZero()
 	if cause.FailedOn == "" {
 		return printable.Text(t.Error)
 	}

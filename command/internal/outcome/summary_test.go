@@ -23,7 +23,7 @@ func TestWorkersOfFailedSetupComeBeforeItsHint(t *testing.T) {
 	task := &api.TaskStatus{
 		Reason: tasks.SetupFailed,
 		Error:  "setup failed: timed out; hint: allow more time (on n1" + tasks.NoWorkerLeftText,
-		Cause:  &tasks.Cause{Code: tasks.CauseNoWorkerLeft},
+		Cause:  &tasks.Cause{Code: tasks.CauseNoWorkerLeft, PrepareError: "setup failed: timed out; hint: allow more time", FailedOn: "n1"},
 	}
 
 	want := "setup failed on n1: timed out; hint: allow more time"

@@ -1,5 +1,5 @@
 // Package oldtext extracts facts from the sentences of stored results that have no fields for them.
-// Agents of release 11 also send three facts only as sentences; see [CompleteCause].
+// Results up to release 11 have a cause, but three of its facts only as sentences; see [CompleteCause].
 //
 // No other code parses those sentences. The strings here are copies of what was stored, so they
 // must not follow changes in the current wording. New information belongs in a field, not in this
