@@ -37,8 +37,8 @@ func TestWithLastRelease(t *testing.T) {
 	}
 }
 
-// tooOldRelease is release 10.
-const tooOldRelease = "a9659a2e"
+// tooOldRelease is release 11.
+const tooOldRelease = "b8f5c285"
 
 func TestAgentThatIsTooOldIsRefused(t *testing.T) {
 	suite.Long(t)
