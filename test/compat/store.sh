@@ -13,6 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/words.sh"
 hosts=$(seq "$2")
 archive=$(realpath "$3")
+exec </dev/null # submit would send a file on standard input with every job
 
 # The hook's text is part of the key of its positions, so state_release10_test.go must use the same text.
 # shellcheck disable=SC2016 # the hook expands its variable
@@ -183,6 +184,47 @@ store_jobs_of_release_11() (
   finish stopped
 )
 
+# shellcheck disable=SC2016 # the tasks expand their variables
+store_jobs_of_release_12() (
+  mkdir "$T/compiled"
+  cd "$T/compiled"
+  ln -s "$T/archive/ids" ids
+  timed=$(id_of timed)
+
+  build=(submit -on n1 -project -exclude ids -cache-dir target -out target/app)
+  job compiled "${build[@]}" -shell 'echo first >target/app; touch target/object'
+  finish compiled
+  job recompiled "${build[@]}" -after "$timed" -shell 'echo second >target/app; touch target/object'
+
+  job fed submit -after "$timed" cat <"$T/archive/in.txt"
+  echo unsent | job unfed submit -after "$timed" cat
+  note anywhere "$(on 1 TOKEN=01234 "$CLI" submit -detach -name anywhere -after "$timed" -secret-env TOKEN -trusted=false -shell 'echo ${#TOKEN}')"
+
+  # The tests' workers don't have this file, so they must not run the job.
+  touch ../beside
+  job outside submit -project -exclude ids -after "$timed" cat ../beside
+
+  # A master stores 64 MiB of a failed task's changes, so the model stays in the worker's cache.
+  job trained submit -project -exclude ids -shell 'echo epoch >log; truncate -s 65M model; exit 3'
+  finish trained
+)
+
+# store_builds runs builds in the foreground, because only those send an earlier result by its hash,
+# and lose their inputs after three later failures. They stay with n1, even in a pool with keepers.
+store_builds() (
+  mkdir "$T/linked"
+  cd "$T/linked"
+  ln -s "$T/archive/ids" ids
+  build() { sc 1 submit -project -exclude ids -shell "$1" >&2; }
+
+  build 'yes object | head -n 200000 >library'
+  for version in 1 2 3 4; do
+    yes "$version" | head -n 100000 >source
+    build 'uniq library; uniq source; exit 3' || true
+    note_last "build$version"
+  done
+)
+
 # store_file_times makes n1 record that it gave an edited file a new modification time. The last job
 # uploads the same file, dated 2021, and sees the newer time only if the worker can read that record.
 store_file_times() (
@@ -308,6 +350,8 @@ store_jobs_of_release_8
 store_jobs_of_release_9
 store_jobs_of_release_10
 store_jobs_of_release_11
+store_jobs_of_release_12
+store_builds
 store_file_times
 store_hook_positions
 store_snapshot
