@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // HostEnv returns c.Env as NAME=VALUE entries, omitting variables whose value is a path that the
@@ -65,7 +66,7 @@ func IsUsableValue(value string, isReadable func(path string) bool) bool {
 // missing path, because programs create their cache directories themselves. Checking as a user
 // other than the agent's works only on Linux.
 func (c *Config) permitsReading(path string) bool {
-	err := asUser(c.User, func() error { return tryReading(path) })
+	err := process.AsUser(c.User, func() error { return tryReading(path) })
 	return !errors.Is(err, fs.ErrPermission)
 }
 

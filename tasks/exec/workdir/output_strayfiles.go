@@ -203,7 +203,7 @@ func (w *strayWatch) inRoot(root string, look func(*os.Root)) {
 	}
 	defer opened.Close()
 
-	asUser(w.dir.cfg.User, func() error { // an error only means that no stray file is reported
+	process.AsUser(w.dir.cfg.User, func() error { // an error only means that no stray file is reported
 		look(opened)
 		return nil
 	})

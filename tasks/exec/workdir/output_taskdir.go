@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -36,7 +37,7 @@ func (c *collector) copyFromTaskDir() error {
 		return nil
 	}
 
-	if err := asUser(ran.User, func() error { return c.copyFrom(ran.Dir, missing) }); err != nil {
+	if err := process.AsUser(ran.User, func() error { return c.copyFrom(ran.Dir, missing) }); err != nil {
 		return cmp.Or(context.Cause(c.ctx), internal("copy outputs from "+ran.Dir, err))
 	}
 

@@ -33,7 +33,7 @@ func (d *Dir) runAndFindUnfinished(t *tasks.Task, s *process.Spec, run func() ta
 
 		search()
 		if len(unfinished) == 0 && s.User != nil { // root in a container may not inspect other users
-			asUser(s.User, search)
+			process.AsUser(s.User, search)
 		}
 	}
 

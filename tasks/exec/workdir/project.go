@@ -137,7 +137,7 @@ func (d *Dir) makeStart(p *tasks.Project) error {
 	if _, err := d.root.Lstat(start); err == nil {
 		return nil
 	}
-	return placeError(start, asUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, start) }))
+	return placeError(start, process.AsUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, start) }))
 }
 
 // prependToPath adds dirs, which are relative to top, to the front of PATH in env.

@@ -228,7 +228,7 @@ func (d *Dir) bringIn(dir cacheDir) error {
 		}
 	}
 	if err == nil {
-		err = asUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, path.Dir(dir.name)) })
+		err = process.AsUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, path.Dir(dir.name)) })
 	}
 	if err == nil {
 		err = moveEntry(stored, d.root, dir.name)

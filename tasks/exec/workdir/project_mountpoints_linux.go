@@ -65,7 +65,7 @@ func holdMountPoints(u *process.User, paths []string) (release func()) {
 // acquire creates or locks the directories along paths. It ignores errors, because the sandbox
 // supplies stand-ins for directories that are still missing.
 func (m *mountPoints) acquire(paths []string) {
-	asUser(m.user, func() error {
+	process.AsUser(m.user, func() error {
 		for _, path := range paths {
 			m.acquirePath(path)
 		}
@@ -168,7 +168,7 @@ func (m *mountPoints) release() {
 		return
 	}
 
-	asUser(m.user, func() error {
+	process.AsUser(m.user, func() error {
 		for _, f := range slices.Backward(m.held) {
 			if err := lockDir(f, unix.LOCK_EX); err == nil {
 				unix.Rmdir(f.Name()) // fails if a task has left files in it

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/project"
 )
@@ -49,7 +50,7 @@ func (ps *Projects) reachableDirs(paths []string) (dirs []string) {
 			continue
 		}
 
-		err = asUser(ps.user, func() error {
+		err = process.AsUser(ps.user, func() error {
 			_, err := os.Stat(dir + "/.")
 			return err
 		})

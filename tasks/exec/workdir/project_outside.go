@@ -27,7 +27,7 @@ func (c *Config) checkOutside(ctx context.Context, t *tasks.Task, isShown bool) 
 	}
 
 	var usable []outside.Environment
-	err := asUser(c.User, func() error {
+	err := process.AsUser(c.User, func() error {
 		for _, f := range files {
 			if !isShown || !seesFile(t, f) {
 				return unseenFileError(t.Project, f)

@@ -166,7 +166,7 @@ func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 	}
 
 	d := &Dir{root: r.work, cfg: &Config{}, ofCall: true}
-	err = asUser(r.spec.User, func() error {
+	err = process.AsUser(r.spec.User, func() error {
 		for _, name := range callee.OwnInputs {
 			if !present[name] {
 				r.work.Remove(filepath.FromSlash(name)) // the file is usually absent
@@ -184,7 +184,7 @@ func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 // opener is the type of tasks.Attempt.Open.
 type opener = func(context.Context, *tasks.Content) (io.ReadCloser, error)
 
-// openAsAgent wraps open for use inside asUser. The content is read on another goroutine, which has
+// openAsAgent wraps open for use inside process.AsUser. The content is read on another goroutine, which has
 // the agent's permissions.
 func openAsAgent(open opener) opener {
 	return func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
@@ -274,7 +274,7 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 	if t.Project != nil {
 		r.project.selectChanges(c)
 	}
-	return asUser(user, func() error { return c.copyRoot(r.work) })
+	return process.AsUser(user, func() error { return c.copyRoot(r.work) })
 }
 
 // Reset removes the files of a call. It returns an error if the call has changed a shared file, or left one that cannot be

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -70,7 +71,7 @@ func (r *Resident) firstFile(root *os.Root, name string, skips func(name string)
 		return fs.SkipAll
 	}
 
-	asUser(r.spec.User, func() error { return fs.WalkDir(root.FS(), name, visit) }) // an error only means that there is no warning
+	process.AsUser(r.spec.User, func() error { return fs.WalkDir(root.FS(), name, visit) }) // an error only means that there is no warning
 	return found
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
@@ -112,7 +113,7 @@ func (r *Resident) noteCopies(placed []tasks.Input) {
 
 // WriteResultFile writes the file of an opaque result, as if the current call had done so.
 func (r *Resident) WriteResultFile(value io.Reader) error {
-	return asUser(r.spec.User, func() error {
+	return process.AsUser(r.spec.User, func() error {
 		f, err := r.work.OpenFile(opaque.ResultName, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -212,7 +213,7 @@ func (r *Resident) undoChanges() error {
 			unwanted = append(unwanted, change.Name)
 		}
 	}
-	return asUser(r.spec.User, func() error { return r.removeAll(unwanted) })
+	return process.AsUser(r.spec.User, func() error { return r.removeAll(unwanted) })
 }
 
 // canRestore reports whether an entry can be removed and written again: it must come from the

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -100,7 +101,7 @@ func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 	if r.spec.User != nil {
 		own.Open = openAsAgent(a.Open)
 	}
-	return asUser(r.spec.User, func() error {
+	return process.AsUser(r.spec.User, func() error {
 		isCovered := func(name string) bool { return r.dir.covered.covers(&filetree.Entry{Name: name}) }
 		if err := r.removeAll(slices.DeleteFunc(outdated, isCovered)); err != nil {
 			return internal("update the project", err)

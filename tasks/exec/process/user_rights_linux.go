@@ -1,17 +1,15 @@
-package workdir
+package process
 
 import (
 	"fmt"
 	"runtime"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// asUser calls do with the file permissions of the user u, or the agent's own if u is nil. Only
+// AsUser calls do with the file permissions of the user u, or the agent's own if u is nil. Only
 // do's thread gets those permissions, so do must not hand work to another goroutine.
-func asUser(u *process.User, do func() error) error {
+func AsUser(u *User, do func() error) error {
 	if u == nil {
 		return do()
 	}
@@ -30,7 +28,7 @@ func asUser(u *process.User, do func() error) error {
 
 // takeRights gives this thread the file permissions of u, and nothing else of that user. In
 // particular, the user can't send signals to the thread, as it could after setuid(2).
-func takeRights(u *process.User) error {
+func takeRights(u *User) error {
 	groups := make([]int, len(u.Groups))
 	for i, g := range u.Groups {
 		groups[i] = int(g)
