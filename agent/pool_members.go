@@ -260,6 +260,9 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 	if err == nil && a.cfg.onRealNetwork() {
 		a.diagnoseMounts(&out)
 	}
+	if err == nil {
+		out.Remarks = append(out.Remarks, a.resources.Remarks()...)
+	}
 	if a.ctx.Err() != nil {
 		err = ErrClosed
 	}

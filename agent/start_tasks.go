@@ -92,12 +92,12 @@ func (a *Agent) openJournal(context.Context) (err error) {
 }
 
 // openWorker creates the runners and the worker, if the agent has that role.
-func (a *Agent) openWorker(context.Context) (err error) {
+func (a *Agent) openWorker(ctx context.Context) (err error) {
 	if !a.cfg.has(membership.RoleWorker) {
 		return nil
 	}
 
-	a.runners, err = host.OpenRunners(a.hostConfig(), a.runAs, a.access.Secured(), a.functions)
+	a.runners, err = host.OpenRunners(a.hostConfig(), a.access.Secured(), a.functions)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	a.document.Kinds = words[string](a.runners.Kinds())
 	a.health.Fitness = a.runners.Work
 	a.openMounts()
-	a.gpus = host.FindGPUs(a.hostConfig())
+	a.gpus = host.FindGPUs(ctx, a.hostConfig())
 
 	if a.worker, err = worker.New(a.workerConfig()); err != nil {
 		return err
@@ -123,6 +123,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Temporary: a.cfg.Temporary,
 		Network:   a.cfg.Network,
 		Private:   a.privatePaths(),
+		User:      a.runAs,
 		Policy:    &a.cfg.Policy,
 		Guest:     a.cfg.Guest,
 		TaskEnv:   a.cfg.TaskEnv,

@@ -19,7 +19,7 @@ const probeInterval = 30 * time.Second
 
 // openMounts sets up the test of whether the worker can run container images. It waits for the result, so that no master sends a project here because it believes that this host can mount. A temporary agent, whose start somebody is waiting for, does that only if its policy requires images.
 func (a *Agent) openMounts() {
-	a.mounts = host.NewMounts(a.hostConfig(), a.runners.Work.Root, a.runAs)
+	a.mounts = host.NewMounts(a.hostConfig(), a.runners.Work.Root)
 
 	if a.requiresImages() || !a.cfg.Temporary {
 		a.hasProbedImages = a.mounts.ProbeImages()
@@ -81,7 +81,7 @@ func (a *Agent) imageFindings() []api.Finding {
 func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 	mounts := a.mounts
 	if mounts == nil { // this agent isn't a worker, so report what a worker would find
-		mounts = host.NewMounts(a.hostConfig(), a.home.StateDir, a.runAs)
+		mounts = host.NewMounts(a.hostConfig(), a.home.StateDir)
 		mounts.ProbeImages()
 	} else {
 		a.probeImages()

@@ -21,7 +21,13 @@ func amdGPUs(root fs.FS) (gpus []GPU) {
 		node := readAMDNode(root, name)
 		isGPU := node["simd_count"] > 0 // the host's CPUs are nodes too
 		if isGPU && node.hasDevices(root) {
-			gpus = append(gpus, GPU{Variable: ROCmDevices, Value: strconv.Itoa(len(gpus)), path: name, builtIn: node.isBuiltIn()})
+			gpus = append(gpus, GPU{
+				Variable: ROCmDevices,
+				Value:    strconv.Itoa(len(gpus)),
+				path:     name,
+				device:   node.device(),
+				builtIn:  node.isBuiltIn(),
+			})
 		}
 	}
 }
@@ -42,14 +48,21 @@ func readAMDNode(root fs.FS, name string) amdNode {
 	return node
 }
 
-// hasDevices reports whether the process can use both /dev/kfd and the GPU's own render device. It
-// returns true for old drivers, which don't say which device belongs to the GPU.
-func (n amdNode) hasDevices(root fs.FS) bool {
+// device returns the GPU's render device. It returns "" for old drivers, which don't say which
+// device belongs to the GPU.
+func (n amdNode) device() string {
 	minor := n["drm_render_minor"]
 	if minor == 0 {
-		return true
+		return ""
 	}
-	return mayUseDevice(root, "dev/kfd") && mayUseDevice(root, fmt.Sprint("dev/dri/renderD", minor))
+	return fmt.Sprint("dev/dri/renderD", minor)
+}
+
+// hasDevices reports whether the process has both /dev/kfd and the GPU's own render device. It
+// returns true if that device is unknown.
+func (n amdNode) hasDevices(root fs.FS) bool {
+	own := n.device()
+	return own == "" || mayUseDevice(root, amdDevice) && mayUseDevice(root, own)
 }
 
 // maxBuiltInSIMDs is the simd_count up to which a GPU is assumed to be integrated. Even the

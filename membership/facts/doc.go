@@ -4,7 +4,8 @@
 // with queries such as facts.os == "linux" and facts.cpus >= 8. Interpreters returns the installed
 // script interpreters, so that file tasks are sent only to workers that can run them. FindGPUs
 // returns the GPUs that the agent may give to tasks, and the environment variables that select
-// them. GPUs.Read asks nvidia-smi for their model and memory.
+// them. GPUs.Read asks nvidia-smi for their model and memory, and devices.go knows which device
+// files a program needs for them.
 //
 // Facts should fit into gossip metadata, so they are few and short: below 300 bytes of JSON on an
 // ordinary machine. Facts that can't be determined are omitted, and the query language treats

@@ -17,6 +17,7 @@ type GPU struct {
 	card    string // the card's name for GPUs.Cards; if empty, Value is used
 	path    string // the file in which the driver describes it; empty if there is none
 	power   string // the file with its power state; set if reading path can wake the card
+	device  string // its own device file, such as "dev/nvidia0"; empty if unknown
 	builtIn bool   // it is integrated into the CPU
 	failed  bool   // the result of the last check
 }
@@ -27,23 +28,43 @@ type GPUs struct {
 	Offered []GPU
 
 	root              fs.FS
-	inherited         map[string]string // the variables in Selectors that are set for this process
-	spare             []GPU             // offered only after Resize, because they may belong to other Slurm jobs
-	hasNVIDIA, hasAMD bool              // the host has GPUs from this vendor, whether or not they are offered
-	numberedByBus     bool              // NVIDIA's GPUs are selected by our own numbers, which are in bus order
+	denies            func(device string) bool // System.Denies
+	devices           map[string][]string      // the device files of all of the host's GPUs, by GPU.Variable
+	inherited         map[string]string        // the variables in Selectors that are set for this process
+	spare             []GPU                    // offered only after Resize, because they may belong to other Slurm jobs
+	hasNVIDIA, hasAMD bool                     // the host has GPUs from this vendor, whether or not they are offered
+	numberedByBus     bool                     // NVIDIA's GPUs are selected by our own numbers, which are in bus order
+	inWSL             bool                     // NVIDIA's GPUs belong to Windows
 }
 
-// FindGPUs finds the GPUs that the NVIDIA and AMD drivers describe in root, which is the root of
-// the file system. It omits GPUs whose device file isn't available, and GPUs that the process's
-// environment hides, for example with CUDA_VISIBLE_DEVICES. lookupEnv works like os.LookupEnv.
+// System is the host that FindGPUs examines.
+type System struct {
+	Root      fs.FS                       // the root of the file system
+	LookupEnv func(string) (string, bool) // like os.LookupEnv
+
+	// Denies reports whether the permissions of a device file in Root keep tasks from opening it.
+	Denies func(device string) bool
+	// SMI runs nvidia-smi. FindGPUs calls it only in WSL 2, where no driver describes the cards.
+	SMI func(args ...string) ([]byte, error)
+}
+
+// FindGPUs finds the GPUs that the NVIDIA and AMD drivers describe. It omits GPUs whose device file
+// isn't available, and GPUs that the process's environment hides, for example with
+// CUDA_VISIBLE_DEVICES.
 //
 // Integrated GPUs are included only if there is no discrete card, because a task would run much
 // slower on them.
-func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
-	s := &GPUs{root: root, inherited: inheritedSelectors(lookupEnv)}
+func FindGPUs(host System) *GPUs {
+	s := &GPUs{root: host.Root, denies: host.Denies, inherited: inheritedSelectors(host.LookupEnv)}
 
-	nvidia := nvidiaGPUs(root)
-	amd := amdGPUs(root)
+	nvidia := nvidiaGPUs(host.Root)
+	if len(nvidia) == 0 {
+		nvidia = wslGPUs(host)
+		s.inWSL = len(nvidia) > 0
+	}
+
+	amd := amdGPUs(host.Root)
+	s.devices = map[string][]string{CUDADevices: deviceFiles(nvidia), ROCmDevices: deviceFiles(amd)}
 	s.hasNVIDIA = len(nvidia) > 0
 	s.hasAMD = len(amd) > 0
 
@@ -71,7 +92,7 @@ func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 
 	// Slurm lists an allocation's GPUs in the environment. Without such a list, the cards may
 	// belong to other jobs.
-	if inSlurm(lookupEnv) && !s.isBounded() {
+	if inSlurm(host.LookupEnv) && !s.isBounded() {
 		s.spare = cards
 		return s
 	}
@@ -141,16 +162,17 @@ func (s *GPUs) Cards() []string {
 	return names
 }
 
-// Working checks the offered GPUs, and returns the numbers of the GPUs that haven't failed. It must
-// not be called concurrently with itself.
+// Working checks the offered GPUs, and returns the numbers of the GPUs that haven't failed, and
+// whose devices tasks may open. It must not be called concurrently with itself.
 func (s *GPUs) Working() (numbers []int) {
-	checked := map[string]*GPU{} // by card, so that the GPUs of a card fail together
+	works := map[string]bool{} // by card, so that the GPUs of a card fail together
 	for n, card := range s.Cards() {
-		if checked[card] == nil {
-			checked[card] = &s.Offered[n]
-			checked[card].check(s.root)
+		if _, isChecked := works[card]; !isChecked {
+			g := &s.Offered[n]
+			g.check(s.root)
+			works[card] = !g.failed && s.deniedDevice(g) == ""
 		}
-		if !checked[card].failed {
+		if works[card] {
 			numbers = append(numbers, n)
 		}
 	}

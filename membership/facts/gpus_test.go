@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -76,12 +77,20 @@ func variables(text string) map[string]string {
 	return env
 }
 
-func find(files fs.FS, env string) *GPUs {
-	return FindGPUs(files, func(name string) (string, bool) {
-		value, isSet := variables(env)[name]
-		return value, isSet
-	})
+// system returns a host whose devices are open to everybody, and that has no nvidia-smi.
+func system(files fs.FS, env map[string]string) System {
+	return System{
+		Root: files,
+		LookupEnv: func(name string) (string, bool) {
+			value, isSet := env[name]
+			return value, isSet
+		},
+		Denies: func(string) bool { return false },
+		SMI:    func(...string) ([]byte, error) { return nil, exec.ErrNotFound },
+	}
 }
+
+func find(files fs.FS, env string) *GPUs { return FindGPUs(system(files, variables(env))) }
 
 // offered returns a text such as "CUDA=0 ROCR=1".
 func offered(s *GPUs) string {
@@ -210,8 +219,8 @@ func TestProgramSeesExactlyItsGPUs(t *testing.T) {
 		{"one UUID is unknown", threeNVIDIA.with(nvidia("GPU-????", 1, "No")), "ORDER=FASTEST_FIRST", []int{0, 1}, "CUDA=0,1 ORDER=PCI_BUS_ID"},
 		{"inherited UUIDs stay", threeNVIDIA.with(nvidia("GPU-????", 1, "No")), "CUDA=GPU-cc", []int{0}, "CUDA=GPU-cc"},
 		{"numbers keep their meaning", threeNVIDIA, "CUDA=1,2 ORDER=PCI_BUS_ID", []int{1}, "CUDA=2 ORDER=PCI_BUS_ID"},
-		{"AMD gets no second list", threeAMD, "CUDA=1,2", []int{1}, "ROCR=2"},
-		{"NVIDIA beside AMD", both, "", []int{0}, "CUDA=GPU-aa ROCR="},
+		{"AMD gets a second list for Ray", threeAMD, "CUDA=1,2", []int{1}, "ROCR=2 HIP=0"},
+		{"NVIDIA beside AMD", both, "", []int{0}, "CUDA=GPU-aa ROCR= HIP="},
 		{"AMD beside NVIDIA", both, "", []int{2, 3}, "CUDA= ROCR=1,2 HIP=0,1"},
 		{"both", both, "", []int{0, 3}, "CUDA=GPU-aa ROCR=2 HIP=0"},
 	} {

@@ -21,7 +21,7 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 
 	// Reading a description wakes the card. A host's only card, as in a laptop, needs no UUID, because it is number 0.
 	if len(names) == 1 && anyNVIDIASleeps(root) && mayUseDevice(root, "dev/nvidia0") {
-		return []GPU{{Variable: CUDADevices, Value: "0", path: names[0], power: powerFile(names[0])}}
+		return []GPU{{Variable: CUDADevices, Value: "0", device: "dev/nvidia0", path: names[0], power: powerFile(names[0])}}
 	}
 
 	for _, name := range names {
@@ -30,8 +30,11 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 			continue
 		}
 
-		minor := nvidiaMinor().FindSubmatch(description)
-		if minor != nil && !mayUseDevice(root, "dev/nvidia"+string(minor[1])) {
+		var device string
+		if minor := nvidiaMinor().FindSubmatch(description); minor != nil {
+			device = nvidiaDevicePrefix + string(minor[1])
+		}
+		if device != "" && !mayUseDevice(root, device) {
 			continue
 		}
 
@@ -41,11 +44,31 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 			card:     strconv.Itoa(len(gpus)),
 			path:     name,
 			power:    powerFile(name),
+			device:   device,
 		}
 		if uuid := nvidiaUUID().FindSubmatch(description); uuid != nil { // the driver knows the UUID only after the card's first use
 			g.Value = string(uuid[1])
 		}
 		gpus = append(gpus, g)
+	}
+	return gpus
+}
+
+// wslGPUs returns the NVIDIA GPUs that Windows lends to WSL 2. Their driver runs in Windows, so only
+// nvidia-smi can list them. It fails if the PC has no such card.
+func wslGPUs(host System) (gpus []GPU) {
+	if _, err := fs.Stat(host.Root, wslDevice); err != nil {
+		return nil
+	}
+
+	output, err := host.SMI(smiArgs...)
+	if err != nil {
+		return nil
+	}
+
+	cards, _ := parseSMI(string(output)) // the only error is that there are none
+	for n, card := range cards {
+		gpus = append(gpus, GPU{Variable: CUDADevices, Value: card.uuid, card: strconv.Itoa(n)})
 	}
 	return gpus
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -15,11 +16,21 @@ import (
 // block for longer, because a process that is stuck in the driver can't be killed.
 func NvidiaSMI(ctx context.Context, args ...string) ([]byte, error) {
 	var output smiOutput
-	cmd := exec.CommandContext(ctx, "nvidia-smi", args...)
+	cmd := exec.CommandContext(ctx, smiProgram(), args...)
 	cmd.Stdout = &output
 
 	err := cmd.Run()
 	return output, err
+}
+
+// smiProgram returns the name under which to start nvidia-smi. WSL 2 adds its own copy to the PATH
+// of shells, but not of services.
+func smiProgram() string {
+	const name, inWSL = "nvidia-smi", "/usr/lib/wsl/lib/nvidia-smi"
+	if _, err := os.Stat(inWSL); err == nil {
+		return inWSL
+	}
+	return name
 }
 
 // maxSMIBytes is far more than nvidia-smi prints for any real host.
@@ -169,7 +180,7 @@ func (s *GPUs) Read(ctx context.Context, run func(context.Context, ...string) ([
 func (s *GPUs) offersNVIDIA() bool {
 	for n := range s.Offered {
 		if s.Offered[n].Variable == CUDADevices {
-			return len(nvidiaDescriptions(s.root)) > 0
+			return s.inWSL || len(nvidiaDescriptions(s.root)) > 0
 		}
 	}
 	return false

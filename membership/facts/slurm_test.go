@@ -35,13 +35,9 @@ func TestSlurmLimitsFollowEachMemoryOption(t *testing.T) {
 
 func TestSlurmAllocationOffersOnlyListedGPUs(t *testing.T) {
 	env := map[string]string{slurmCPUs: "4"}
-	lookup := func(name string) (string, bool) {
-		value, isSet := env[name]
-		return value, isSet
-	}
 	files := bareHost.with(threeNVIDIA).files()
 
-	gpus := FindGPUs(files, lookup)
+	gpus := FindGPUs(system(files, env))
 	if len(gpus.Offered) != 0 {
 		t.Errorf("without a list: %v; want no GPU", gpus.Offered)
 	}
@@ -52,7 +48,7 @@ func TestSlurmAllocationOffersOnlyListedGPUs(t *testing.T) {
 	}
 
 	env[CUDADevices] = "1,2"
-	if got := FindGPUs(files, lookup).Offered; len(got) != 2 {
+	if got := FindGPUs(system(files, env)).Offered; len(got) != 2 {
 		t.Errorf("with a list of two: %v; want two GPUs", got)
 	}
 }

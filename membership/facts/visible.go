@@ -159,7 +159,7 @@ func isNumber(entry string) bool {
 // true, the program sees no GPUs. Otherwise it sees the same GPUs as this process.
 func (s *GPUs) EnvWithoutGPUs(hide bool) map[string]string {
 	if hide {
-		return map[string]string{CUDADevices: "", ROCmDevices: ""}
+		return map[string]string{CUDADevices: "", ROCmDevices: "", hipDevices: ""}
 	}
 	return maps.Clone(s.inherited)
 }
@@ -181,17 +181,16 @@ func (s *GPUs) EnvOf(numbers []int) map[string]string {
 	}
 	if s.hasAMD {
 		env[ROCmDevices] = strings.Join(values[ROCmDevices], ",")
+
+		// Ray refuses to start with only the first list. HIP would also apply NVIDIA's list to the
+		// AMD GPUs if it had none of its own.
+		env[hipDevices] = firstNumbers(len(values[ROCmDevices]))
 	}
 	if order, isSet := s.inherited[cudaOrder]; isSet {
 		env[cudaOrder] = order
 	}
 	if s.numberedByBus {
 		env[cudaOrder] = busOrder
-	}
-
-	// Without its own list, HIP would apply NVIDIA's list to the AMD GPUs.
-	if amd := len(values[ROCmDevices]); amd > 0 && s.hasNVIDIA {
-		env[hipDevices] = firstNumbers(amd)
 	}
 	return env
 }

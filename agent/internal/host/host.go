@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -25,6 +26,7 @@ type Config struct {
 	// measured, and features that need helper processes are off.
 	Network port.Network
 
+	User      *process.User // the user that tasks run as; nil for the agent's own
 	Policy    *policy.Policy
 	Guest     bool              // tasks get the lowest priority
 	Grace     time.Duration     // the default time for a stopped task to end

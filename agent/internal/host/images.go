@@ -28,9 +28,9 @@ type Mounts struct {
 	noImages atomic.Pointer[sandbox.Unavailable] // why the host can't run images; nil if it can
 }
 
-// NewMounts returns the Mounts of a host whose tasks run as user. dir is a directory in the state directory.
-func NewMounts(cfg *Config, dir string, user *process.User) *Mounts {
-	m := &Mounts{policy: cfg.Policy, dir: dir, user: user, machine: cfg.Network == port.Machine}
+// NewMounts returns the Mounts of a host. dir is a directory in the state directory.
+func NewMounts(cfg *Config, dir string) *Mounts {
+	m := &Mounts{policy: cfg.Policy, dir: dir, user: cfg.User, machine: cfg.Network == port.Machine}
 	m.simulated = readsSnapshots(cfg.Network)
 	m.noImages.Store(m.evidentLack())
 	return m

@@ -22,6 +22,7 @@ type Resources struct {
 	gpus   *facts.GPUs    // nil if the agent isn't a worker
 
 	smallestGPU atomic.Pointer[facts.GPUReading] // set by WatchGPUs; nil while unknown
+	denial      facts.Denial                     // as of the last call of Describe
 }
 
 // NewResources returns the resources of a host. w and gpus are nil if the agent isn't a worker.
@@ -44,7 +45,9 @@ func (r *Resources) Describe(d *membership.Document) {
 	}
 
 	have, gpus := r.current()
-	if was := d.Resources[tasks.GPU]; have[tasks.GPU] < was {
+	denial := r.gpus.Denial()
+	r.logDenial(denial)
+	if was := d.Resources[tasks.GPU]; have[tasks.GPU] < was && denial.Device == "" {
 		r.cfg.Logger.Error("agent: a GPU has disappeared, so tasks will use only the remaining ones", "before", was, "now", have[tasks.GPU])
 	}
 

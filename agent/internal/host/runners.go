@@ -38,13 +38,13 @@ type Runners struct {
 	git        *git.Runner
 }
 
-// OpenRunners opens the supervisor, and creates a runner for each kind of task. Tasks run as user, or as
-// the agent's own user if that is nil. secured says that the pool has a secret or certificates.
-func OpenRunners(cfg *Config, user *process.User, secured bool, functions *function.Registry) (*Runners, error) {
+// OpenRunners opens the supervisor, and creates a runner for each kind of task. secured says that
+// the pool has a secret or certificates.
+func OpenRunners(cfg *Config, secured bool, functions *function.Registry) (*Runners, error) {
 	r := &Runners{processes: children.New()}
 
 	var err error
-	if r.supervisor, err = supervisor.Open(supervisorConfig(cfg, user)); err != nil {
+	if r.supervisor, err = supervisor.Open(supervisorConfig(cfg)); err != nil {
 		return nil, err
 	}
 
@@ -52,10 +52,10 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 		r.supervisor.Nets().Yield(cfg.Logger)
 	}
 
-	r.Work = workConfig(cfg, r.supervisor, user)
+	r.Work = workConfig(cfg, r.supervisor)
 	r.Work.Layouts.SetFallbacks(cfg.Fallbacks)
 	if cfg.Network == port.Machine { // with a test network, waiting for a helper process would stop the clock
-		r.Work.Projects = workdir.NewProjects(r.Work.Root, user, cfg.Private)
+		r.Work.Projects = workdir.NewProjects(r.Work.Root, cfg.User, cfg.Private)
 	}
 	r.openCaches(cfg)
 	r.git = git.New(gitConfig(cfg, r.Work, r.Environments, secured))
@@ -81,10 +81,10 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	return r, nil
 }
 
-func supervisorConfig(cfg *Config, user *process.User) supervisor.Config {
+func supervisorConfig(cfg *Config) supervisor.Config {
 	sc := supervisor.Config{
 		Root:   cfg.Home.Path("work"),
-		User:   user,
+		User:   cfg.User,
 		Logger: cfg.Logger,
 		Helper: cfg.Network == port.Machine, // with a test network, waiting for a process would stop the clock
 	}
@@ -97,7 +97,7 @@ func supervisorConfig(cfg *Config, user *process.User) supervisor.Config {
 	return sc
 }
 
-func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workdir.Config {
+func workConfig(cfg *Config, s *supervisor.Supervisor) workdir.Config {
 	limits := &cfg.Policy.Limits
 	longestGrace := cmp.Or(limits.Grace(), cfg.Grace)
 	root := s.Dir()
@@ -107,7 +107,7 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 		Grace: min(cfg.Grace, longestGrace),
 		Nets:  s.Nets(),
 		Env:   taskEnv(cfg),
-		User:  user,
+		User:  cfg.User,
 		Limits: process.Limits{
 			Memory:    limits.MemoryBytes,
 			Processes: limits.Processes,
@@ -115,8 +115,8 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 			FileBytes: limits.FileBytes,
 			Output:    limits.OutputBytes,
 		},
-		Spares:   workdir.NewSpares(root, user),
-		Layouts:  workdir.NewLayouts(root, user, cfg.Budget),
+		Spares:   workdir.NewSpares(root, cfg.User),
+		Layouts:  workdir.NewLayouts(root, cfg.User, cfg.Budget),
 		Shortcut: workdir.NewShortcut(root),
 	}
 }

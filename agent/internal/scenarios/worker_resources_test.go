@@ -151,7 +151,7 @@ func TestHidingLeavesGivenAMDGPUVisible(t *testing.T) {
 		synctest.Wait() // until the master knows its own worker
 
 		got := variablesOf(t, c.Agent(1), holding("gpu=1", tasks.Any()))
-		if want := "map[ROCR_VISIBLE_DEVICES:0 SCAGENT_RESOURCE_GPU:0]"; got[0] != want {
+		if want := "map[HIP_VISIBLE_DEVICES:0 ROCR_VISIBLE_DEVICES:0 SCAGENT_RESOURCE_GPU:0]"; got[0] != want {
 			t.Errorf("the task had %s, want %s", got[0], want)
 		}
 	})
@@ -188,7 +188,7 @@ func TestConfigAndPolicyLimitResources(t *testing.T) {
 		if got, want := resourcesOf(c.Agent(2), "n1").Rounded(), "matlab=5,memory=1.0GB"; got != want {
 			t.Errorf("n1 has %s, want %s", got, want)
 		}
-		want := []string{"map[CUDA_VISIBLE_DEVICES: ROCR_VISIBLE_DEVICES:]", firstGPU}
+		want := []string{"map[CUDA_VISIBLE_DEVICES: HIP_VISIBLE_DEVICES: ROCR_VISIBLE_DEVICES:]", firstGPU}
 		if got := variablesOf(t, c.Agent(1), holding("", tasks.On("n2")), holding("gpu=1", tasks.Any())); !slices.Equal(got, want) {
 			t.Errorf("the tasks had %q, want %q", got, want)
 		}
@@ -235,7 +235,7 @@ func TestPatternsAndSharesSelectWorkers(t *testing.T) {
 
 // readGPUsFrom makes agents that start afterwards look for GPUs below a directory.
 func readGPUsFrom(dir string) (undo func()) {
-	old := hostinfo.Files
-	hostinfo.Files = os.DirFS(dir)
-	return func() { hostinfo.Files = old }
+	old := hostinfo.Root
+	hostinfo.Root = dir
+	return func() { hostinfo.Root = old }
 }
