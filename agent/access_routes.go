@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/replicas"
+	"github.com/scagent/scagent/agent/internal/reservations"
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/session"
 	"github.com/scagent/scagent/agent/internal/usage"
@@ -66,8 +67,9 @@ func (a *Agent) publicServer() *http.Server {
 	// The processor time and memory of running tasks.
 	s.Handle("POST "+usage.Path, reach.Submitters, a.usageService().ServeHTTP)
 
-	// The jobs that occupy the pool's slots.
+	// The jobs that occupy the pool's slots, and the owners who occupy this worker's resources.
 	s.Handle("GET "+pooljobs.Path, reach.Submitters, a.poolJobsService().ServeHTTP)
+	s.Handle("GET "+reservations.Path, reach.Submitters, a.reservationsService().ServeHTTP)
 
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)

@@ -25,6 +25,7 @@ type Attempt struct {
 
 	Env         map[string]string // variables that identify its reserved resources; Task.Env overrides them
 	MemoryBytes int64             // the memory reserved for it, or 0
+	GPUs        []int             // the numbers of its units of the resource GPU
 
 	// MayDecline allows the runner of a shell command to return without starting it if a program
 	// that it needs is missing (see Cause.MissingProgram). The master then assigns the task again.

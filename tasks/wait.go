@@ -42,7 +42,7 @@ const (
 	WaitBacklog  WaitCode = "backlog"  // the Worker still has a Backlog of files from earlier tasks
 
 	// The task is waiting for one particular Worker.
-	WaitWorkerQueue       WaitCode = "worker_queue"     // the task is next in the worker's queue, and may have a Need
+	WaitWorkerQueue       WaitCode = "worker_queue"     // the task is next in the worker's queue, and may have a Need and lack a Resource
 	WaitWorkerUnreached   WaitCode = "worker_unreached" // the worker hasn't answered; Detail may name an attempt still there
 	WaitWorkerAway        WaitCode = "worker_away"
 	WaitWorkerDraining    WaitCode = "worker_draining"
@@ -76,7 +76,7 @@ type Wait struct {
 
 	Slots    int          `json:"slots,omitempty"`     // how many slots the task needs, if more than one
 	AllSlots bool         `json:"all_slots,omitempty"` // the task needs a whole worker
-	Holders  []SlotHolder `json:"holders,omitempty"`   // who occupies the slots, most first; nil if the task's owner has them all
+	Holders  []SlotHolder `json:"holders,omitempty"`   // who occupies the slots, most first; nil if the task's owner has them all, or if a Resource is short
 	Need     string       `json:"need,omitempty"`      // the task's Options.Need
 	Resource *ResourceUse `json:"resource,omitempty"`
 	Limit    *LimitUse    `json:"limit,omitempty"`
@@ -148,4 +148,14 @@ type ResourceUse struct {
 	Total     string `json:"total"`
 	Tasks     []ID   `json:"tasks,omitempty"`      // the first few tasks that use the resource
 	MoreTasks bool   `json:"more_tasks,omitempty"` // more tasks use it than Tasks lists
+
+	// Holders says whose tasks use the resource, most first. In a Wait, it is nil if they all belong
+	// to the waiting task's owner and Tasks lists them.
+	Holders []ResourceHolder `json:"holders,omitempty"`
+}
+
+// ResourceHolder says how much of a resource the tasks of one owner have reserved.
+type ResourceHolder struct {
+	Owner  string `json:"owner"`
+	Amount string `json:"amount"`
 }

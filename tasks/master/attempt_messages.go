@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/internal/reserved"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -357,6 +358,16 @@ func (m *Master) Holders(l *wire.Link, holders []wire.Holder) {
 	w.Holders = make([]schedule.Holder, len(holders))
 	for i, h := range holders {
 		w.Holders[i] = schedule.Holder(h)
+	}
+}
+
+// Reservations handles a worker's report of which users' tasks have reserved its resources.
+func (m *Master) Reservations(l *wire.Link, list reserved.List) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if w := m.roster.workers[l.Peer().Node]; w != nil && w.link == l {
+		w.Reservations = list
 	}
 }
 

@@ -346,10 +346,10 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 
 	s := r.summarize()
 	explainsItself := s.Wait.Is(tasks.WaitLimit) || s.Wait.Is(tasks.WaitDisk)
-	if s.Waits != "" && s.Preparing == 0 && !explainsItself {
+	if s.Wait != nil && s.Preparing == 0 && !explainsItself {
 		m.mu.Lock()
 		if t := r.queuedLocked(); t != nil && r.phase != life.RunPending && !r.onHoldLocked() {
-			s.Waits += t.slotsHeldBy()
+			s.Waits += t.slotsHeldBy(s.Wait.Resource)
 		}
 		m.mu.Unlock()
 	}

@@ -129,8 +129,7 @@ func (t *task) workerReason() *tasks.Wait {
 		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name, Detail: t.restoredText()}
 	}
 
-	holders := t.run.m.sched.SlotHolders(&t.Task)
-	return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.options().Need, Holders: holders}
+	return t.run.m.sched.QueueWait(&t.Task)
 }
 
 // diskReasonLocked returns a reason for waiting if r is paused because one of its tasks has no disk
@@ -171,13 +170,15 @@ func setWait(r *tasks.Result, wait *tasks.Wait) {
 }
 
 // slotsHeldBy returns a suffix for waitText that lists the two other runs with the most tasks on
-// the workers that match t. It returns "" if there are none.
-func (t *task) slotsHeldBy() string {
+// the workers that match t. If short isn't nil, only the tasks that use that resource count. It
+// returns "" if there are none.
+func (t *task) slotsHeldBy(short *tasks.ResourceUse) string {
 	m := t.run.m
 	held := map[*Run]int{}
 	for _, w := range m.sched.Matching(t.Class) {
 		for o := range tasksOf(w.Tasks()) {
-			if o.run != t.run && !o.run.Options.Ephemeral {
+			isInTheWay := short == nil || o.Class.Reserves(short.Name)
+			if isInTheWay && o.run != t.run && !o.run.Options.Ephemeral {
 				held[o.run]++
 			}
 		}

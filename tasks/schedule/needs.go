@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/reserved"
 )
 
 // slotsOn returns how many slots of w a task of c takes.
@@ -60,6 +61,9 @@ func (c *Class) delays(t *Task, w *Worker) bool {
 	return bothTakeSlots && w.missingResource(t.Class) == ""
 }
 
+// Reserves reports whether the tasks of c need the named resource.
+func (c *Class) Reserves(name string) bool { return c.resources[name] > 0 }
+
 // maxHolders is the most tasks that shortageOn lists as using a resource.
 const maxHolders = 4
 
@@ -75,17 +79,31 @@ func (c *Class) shortageOn(w *Worker) *tasks.Wait {
 	if name == "" {
 		return nil
 	}
+	return &tasks.Wait{Code: tasks.WaitResource, Worker: w.Info.Name, Resource: c.useOf(name, w)}
+}
 
-	use := &tasks.ResourceUse{Name: name, Used: w.resources.Amount(name), Total: w.Info.Resources.Amount(name)}
+// useOf describes, for a task of c, how much of a resource is in use on w and by whom.
+func (c *Class) useOf(name string, w *Worker) *tasks.ResourceUse {
+	var own reserved.List
+	var ids []tasks.ID
 	for t := range w.Tasks() {
 		if t.Class.resources[name] > 0 && t.Step != Ending {
-			use.Tasks = append(use.Tasks, t.ID)
+			own.Add(t.Class.key.owner, t.Class.resources)
+			ids = append(ids, t.ID)
 		}
 	}
 
-	if len(use.Tasks) > maxHolders {
-		use.Tasks = use.Tasks[:maxHolders]
-		use.MoreTasks = true
+	// The worker's report includes the tasks of other masters, and omits those that only wait there.
+	list := own
+	if w.Reservations.Total()[name] > 0 {
+		list = w.Reservations
 	}
-	return &tasks.Wait{Code: tasks.WaitResource, Worker: w.Info.Name, Resource: use}
+
+	use := list.Use(name, w.Info.Resources)
+	use.Tasks = ids[:min(len(ids), maxHolders)]
+	use.MoreTasks = len(ids) > maxHolders
+	if len(ids) > 0 && len(use.Holders) == 1 && use.Holders[0].Owner == c.key.owner {
+		use.Holders = nil
+	}
+	return use
 }

@@ -83,6 +83,7 @@ func (s *Scheduler) wakeTakers(first *Task) {
 func (s *Scheduler) Unlinked(w *Worker) {
 	w.Linked = false
 	w.Holders = nil
+	w.Reservations = nil
 	w.Unavailable = false // without a link, w cannot report the end of that state
 	s.withdrawAll(w)
 	s.SetLoad(w, w.Info.Busy)

@@ -61,7 +61,9 @@ func (s *Scheduler) wait(t *Task) *tasks.Wait {
 	wait.Matching = n
 	wait.Avoided = avoided
 	wait.SetupFailed = setupFailed
-	wait.Holders = s.SlotHolders(t)
+	if wait.Resource == nil {
+		wait.Holders = s.SlotHolders(t)
+	}
 	return wait
 }
 
@@ -70,7 +72,30 @@ func (s *Scheduler) BoundWait(t *Task) *tasks.Wait {
 	wait := cmp.Or(t.Bound.spaceWait(t), t.Class.shortageOn(t.Bound), t.Class.waitForSlots())
 	wait.Worker = t.Bound.Info.Name
 	wait.Bound = true
-	wait.Holders = s.SlotHolders(t)
+	if wait.Resource == nil {
+		wait.Holders = s.SlotHolders(t)
+	}
+	return wait
+}
+
+// QueueWait returns the reason why t, which is in its worker's queue, hasn't started there.
+func (s *Scheduler) QueueWait(t *Task) *tasks.Wait {
+	w, c := t.Worker, t.Class
+	wait := &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: c.key.need}
+
+	if name := w.Info.Resources.Lacks(c.resources, w.Reservations.Total()); name != "" {
+		wait.Resource = w.Reservations.Use(name, w.Info.Resources)
+		return wait
+	}
+
+	// A task with resources can also wait beside free slots, behind an earlier one that needs them.
+	busy := 0
+	for _, h := range w.Holders {
+		busy += h.Slots
+	}
+	if c.key.need == "" || busy+c.slotsOn(w) > w.Info.Slots {
+		wait.Holders = s.SlotHolders(t)
+	}
 	return wait
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/reserved"
 	"github.com/scagent/scagent/tasks/query"
 )
 
@@ -32,7 +33,9 @@ type Worker struct {
 	TokenOnly bool
 	LinkBoot  string
 
-	Holders []Holder // the owners of its tasks from all masters; nil until it has reported them
+	// The owners of its slots and of its resources, from all masters; nil until it has reported them.
+	Holders      []Holder
+	Reservations reserved.List
 
 	PausedUntil time.Time // it gets no new tasks before this time, at which the caller must call Wake
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/reserved"
 	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -53,6 +54,7 @@ type fullRecorder struct{ *recorder }
 func (r fullRecorder) Announce(_ *Link, id tasks.ID, spec []byte) { r.add("announce %v %x", id, spec) }
 func (r fullRecorder) Dropped(_ *Link, k Key, s Stream, n int64)  { r.add("dropped %v %v %d", k, s, n) }
 func (r fullRecorder) Holders(_ *Link, holders []Holder)          { r.add("holders %v", holders) }
+func (r fullRecorder) Reservations(_ *Link, list reserved.List)   { r.add("reservations %v", list) }
 func (r fullRecorder) Speed(_ *Link, n int64)                     { r.add("speed %d", n) }
 
 func (r fullRecorder) Result(_ *Link, k Key, o *tasks.Outcome) {
@@ -84,6 +86,7 @@ func FuzzBursts(f *testing.F) {
 		appendAnnounce(nil, k.Task, testOffer.Spec),
 		appendDropped(nil, k, Stdout, 9),
 		appendHolders(nil, make([]Holder, 2)),
+		appendReservations(nil, make(reserved.List, 2)),
 		appendAskInventory(nil, 9),
 		appendInventory(nil, make([]holdings.Key, 2)),
 		appendHashed(nil, testCopy.Blob, testCopy.Blob),

@@ -126,6 +126,8 @@ const (
 //	46    dropped     worker  key, stream u8, total u64: a gap in the output, and the bytes of all
 //	                          gaps in this stream so far; they count in no offset
 //	48    holders     worker  count uvarint (at most 32), then for each an owner text and slots uvarint
+//	62    reserved    worker  count uvarint (at most 256), then for each a resource text, an owner text
+//	                          and an amount uvarint
 //	42    announce    master  task id, spec (the rest): the task will probably be offered, and the
 //	                          worker may fetch its inputs; an empty spec withdraws that
 //	51    ask cache   master  most u32: asks for an inventory
@@ -175,6 +177,7 @@ type frameType uint8
 // Waiting and preparation:
 //   - A worker sends "holders" to masters whose attempts are waiting in its queue, whenever the
 //     owners of its running tasks change, but at most once a second. The master only displays it.
+//     "reserved" does the same for resources, and goes to all masters with attempts that need any.
 //   - For a task with a setup or an image, a worker sends "preparing" at each step, and again on
 //     each new link. The age is the time since the preparation began or, if the step is empty,
 //     since it ended. The offer's timeout starts when the preparation ends. On a new link, every
@@ -246,6 +249,8 @@ const (
 	typeCause     frameType = 50
 	typeSetupLog  frameType = 53
 	typeCost      frameType = 60
+
+	typeReservations frameType = 62
 
 	// About the cache of a worker: the inventory from a worker, the others from a master.
 	typeAskInventory frameType = 51

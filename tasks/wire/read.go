@@ -259,6 +259,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		return l.handleInventory(b, to)
 	case typeHolders:
 		return l.handleHolders(b, to)
+	case typeReservations:
+		return l.handleReservations(b, to)
 	case typeCheckpoint:
 		return l.handleCheckpoint(b, to)
 	case typeCheckpointProblem:

@@ -63,6 +63,8 @@ var frameTypes = [256]struct {
 	typeCause:     {right: Work},
 	typeCost:      {right: Work},
 
+	typeReservations: {right: Work},
+
 	typeAskInventory: {Submit, 4},
 	typeInventory:    {right: Work},
 	typeHashed:       {right: Submit},

@@ -241,6 +241,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		at.Slot = s.slot
 		at.Env = s.env
 		at.MemoryBytes = s.memoryBytes
+		at.GPUs = s.gpus
 	}
 
 	// Avoid allocating the closure for small functions, which have no files.

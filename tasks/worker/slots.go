@@ -83,12 +83,18 @@ func (w *Worker) takeSlotsLocked(a *attempt) {
 	w.busy += a.slots
 	w.queue.accounts.enter(a, w.queue.lanes)
 	w.resources.take(a)
+	if a.needs != nil {
+		w.watchHoldersLocked()
+	}
 }
 
 func (w *Worker) releaseSlotsLocked(a *attempt) {
 	w.busy -= a.slots
 	w.queue.accounts.leave(a)
 	w.resources.release(a)
+	if a.needs != nil {
+		w.watchHoldersLocked()
+	}
 }
 
 // leaveLocked releases the slots and resources of a, and gives them to queued attempts. It returns

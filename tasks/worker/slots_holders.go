@@ -9,7 +9,7 @@ import (
 )
 
 // A master knows only about its own tasks. So when its attempts have to wait, the worker tells it
-// which owners are using the slots.
+// which owners are using the slots and the resources.
 
 const (
 	// firstHoldersDelay postpones the first report, so that short waits cause none.
@@ -23,10 +23,10 @@ type holdersReport struct {
 	holders []wire.Holder
 }
 
-// watchHoldersLocked starts the periodic reports of who is using the slots. They stop when the
-// queue is empty.
+// watchHoldersLocked starts the periodic reports of who is using the slots and the resources.
+// They stop when the queue is empty.
 func (w *Worker) watchHoldersLocked() {
-	if w.holdersTimer == nil {
+	if w.holdersTimer == nil && !w.closed {
 		w.holdersTimer = time.AfterFunc(firstHoldersDelay, w.reportHolders)
 	}
 }
@@ -44,6 +44,7 @@ func (w *Worker) reportHolders() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
+	w.reportReservationsLocked()
 	if w.queue.len() == 0 {
 		w.unwatchHoldersLocked()
 		return

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/reserved"
+	"github.com/scagent/scagent/tasks/wire"
 )
 
 // resources tracks a worker's resources other than slots, such as GPUs and memory. Worker.mu guards
@@ -19,6 +21,9 @@ type resources struct {
 	gpuEnv     func([]int) map[string]string // Config.GPUEnv
 	cards      cards
 	taken      map[unitKey]bool
+
+	reported reserved.List       // the last report of Worker.reportReservationsLocked
+	told     map[*wire.Link]bool // the links that have that report
 }
 
 // unitKey identifies one unit of a resource. With an empty name, it identifies the slot number of
@@ -28,13 +33,15 @@ type unitKey struct {
 	number int
 }
 
-// share is the part of the worker's resources that one attempt holds. slot, env and memoryBytes are
-// passed to the runner in tasks.Attempt.
+// share is the part of the worker's resources that one attempt holds. slot, env, memoryBytes and
+// gpus are passed to the runner in tasks.Attempt.
 type share struct {
+	isTaken     bool // the attempt holds its share now
 	units       []unitKey
 	slot        int
 	env         map[string]string
 	memoryBytes int64
+	gpus        []int
 
 	unnumbered *tasks.Task // the task before its slot number was filled in; nil unless it uses one
 }
@@ -74,6 +81,7 @@ func (r *resources) take(a *attempt) {
 		return
 	}
 
+	s.isTaken = true
 	if a.slots > 0 {
 		s.slot = 1
 		for r.taken[unitKey{number: s.slot}] {
@@ -112,6 +120,7 @@ func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 		units := r.freeUnits(name)
 		if name == tasks.GPU {
 			units = r.cards.take(units, int(amount))
+			s.gpus = units
 		}
 		units = units[:amount]
 
@@ -170,4 +179,5 @@ func (r *resources) release(a *attempt) {
 		}
 	}
 	a.share.units = nil
+	a.share.isTaken = false
 }

@@ -273,7 +273,7 @@ type Worker struct {
 
 	setupFeeds map[feedKey]*setupFeed // the setups for which attempts are waiting
 
-	holdersTimer   *time.Timer // calls reportHolders; nil if no attempt has been queued lately
+	holdersTimer   *time.Timer // calls reportHolders; nil if no attempt has been queued or has used resources lately
 	reconnectTimer *time.Timer // calls reconnect; nil if no call is scheduled
 
 	fresh       []*attempt  // attempts that started since the timer below was set

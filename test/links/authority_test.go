@@ -96,6 +96,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"invite.EnvelopesPath": invite.EnvelopesPath,
 		"pooljobs.Path":        "/scagent/v1/open-jobs",
 		"replicas.Path":        "/scagent/v1/replica",
+		"reservations.Path":    "/scagent/v1/reservations",
 		"usage.Path":           "/scagent/v1/usage",
 		"content.Path":         blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",

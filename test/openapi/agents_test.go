@@ -198,10 +198,11 @@ func (r *tour) jobs() {
 	r.ok("POST /v1/tasks?follow=true", `{"task":{"kind":"js","source":"function(){throw 1}"},"options":{"retry":1}}`)
 	r.ok("POST /v1/tasks?follow=true", `{"task":{"type":"function","func":"function(a){console.log(a);return a}","args":[1]}}`)
 
-	run := r.submit(`{"task":` + napFor(3600) + `,"target":{"on":["n1"]},"options":{"name":"long","key":"k","timeout_seconds":7200}}`)
+	run := r.submit(`{"task":` + napFor(3600) + `,"target":{"on":["n1"]},"options":{"name":"long","key":"k","timeout_seconds":7200,"need":{"memory":1048576}}}`)
 	r.await("GET /v1/here", "long")
 	r.ok("GET /v1/runs/"+run+"/usage", "")
 	r.ok("GET /v1/pool/jobs", "")
+	r.ok("GET /v1/members/"+r.pool.Agent(1).Self().ID+"/reservations", "")
 	r.ok("POST /v1/tasks/"+run+"/change", `{"hold":true,"priority":5,"at_once":2}`)
 	r.ok("GET /v1/runs/"+run+"/events?follow=false", "")
 	r.ok("POST /v1/tasks/"+run+"/cancel", `{"reason":"kill"}`)

@@ -35,6 +35,20 @@ func TestHostsShowGPUsInUse(t *testing.T) {
 	p.sees(".members .data", "0/2 GPUs busy")
 }
 
+func TestDialogOfAnotherHostNamesWhoHasItsGPUs(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-role", "master", "-bind", c.join, "-http", c.http)
+	c.start("w1", "-resource", "gpu=2", "-bind", "127.0.0.1:0", "-join", c.join)
+
+	p := c.open()
+	p.sees(".members .data", "0/2 GPUs busy")
+	c.run("submit", "-detach", "-need", "gpu=1", "sleep", "600")
+
+	p.click(".members .row", "w1")
+	p.sees("dialog.member li", "gpu: 1 of 2 in use by ")
+	p.sees("dialog.member li", "@m (1)")
+}
+
 func TestHostsAreFoundAsTheirRowsShowThem(t *testing.T) {
 	c := newCluster(t)
 	c.start("m", "-data", `{"disk":"ssd"}`, "-bind", c.join, "-http", c.http)

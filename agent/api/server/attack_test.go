@@ -346,7 +346,7 @@ func TestGetChangesNothing(t *testing.T) {
 	state := func() string {
 		return fmt.Sprint(len(b.List(tasks.ID{}, nil, 100)), b.Stats().Cancelled, string(b.State().Data), b.State().Available, b.State().Joined, b.State().Left, b.Store.Stats().Blobs)
 	}
-	notInBackend := []string{"/v1/tasks/{id}/files/{hash}", "/v1/keepers", "/v1/invitations", "/v1/here", "/v1/cache", "/v1/hosts", "/v1/runs/{id}/usage", "/v1/pool/jobs", "/v1/backup"}
+	notInBackend := []string{"/v1/tasks/{id}/files/{hash}", "/v1/keepers", "/v1/invitations", "/v1/here", "/v1/cache", "/v1/hosts", "/v1/runs/{id}/usage", "/v1/pool/jobs", "/v1/members/{id}/reservations", "/v1/backup"}
 	before := state()
 	for _, r := range server.Routes() {
 		if r.Method != "GET" && r.Method != "HEAD" {

@@ -48,6 +48,7 @@ type Backend interface {
 	ServeSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error
 	JobUsage(ctx context.Context, id tasks.ID) ([]api.TaskUsage, error)
 	PoolJobs(ctx context.Context) (api.PoolJobs, error)
+	Reservations(ctx context.Context, member string) ([]tasks.ResourceUse, error)
 
 	// This host.
 

@@ -81,6 +81,7 @@ func (h *handler) routes() []route {
 	return slices.Concat(h.owned(), h.jobRoutes(), h.pageRoutes(), []route{
 		{"GET", "/v1/info", h.info, nil},
 		{"GET", "/v1/members", h.members, nil},
+		{"GET", "/v1/members/{id}/reservations", h.reservations, nil},
 		{"GET", "/v1/keepers", h.keepers, nil},
 		{"PUT", "/v1/keepers", withBody(h, h.keep), nil},
 		{"GET", "/v1/events", h.events, []string{"after", "event"}},

@@ -25,3 +25,9 @@ func (h *handler) poolJobs(w http.ResponseWriter, r *http.Request) error {
 	all, err := h.b.PoolJobs(r.Context())
 	return answer(w, all, err)
 }
+
+// reservations says who is using the resources of a member.
+func (h *handler) reservations(w http.ResponseWriter, r *http.Request) error {
+	list, err := h.b.Reservations(r.Context(), r.PathValue("id"))
+	return answer(w, append([]tasks.ResourceUse{}, list...), err) // never null
+}

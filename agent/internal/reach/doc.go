@@ -40,6 +40,7 @@
 //   - GET node identifies the process that is running here, as {"id","boot","name"}. scagent doctor
 //     also reads the node's clock from the Date header.
 //   - GET open-jobs returns the HTTP API's PoolJob for each of this node's open jobs.
+//   - GET reservations returns a tasks.ResourceUse for each resource that tasks have reserved here.
 //   - POST usage takes a JSON array of task ids, and returns the HTTP API's TaskUsage for each task
 //     that has a process here.
 //   - POST reach tries to connect to the caller at its announced addresses and at the request's

@@ -125,3 +125,45 @@ func TestPoolSeesWhoHasWhichCard(t *testing.T) {
 		wantBusy(0)
 	})
 }
+
+func TestWaitingTaskNamesWhoHasTheGPU(t *testing.T) {
+	twoGPUs(t)
+	for _, c := range []struct {
+		name string
+		own  []string // the needs of the waiting owner's tasks; the last one waits
+		want string
+	}{
+		{"at the worker", []string{"gpu=2"}, `it is next on worker "n2", which is short of gpu: 1 of 2 in use by ann`},
+		{"at the master", []string{"gpu=1", "gpu=2"}, "waits for gpu: 2 of 2 in use on n2 by ann (1), cay (1)"},
+		{"for slots", []string{"", "", "gpu=1"}, `it is next on worker "n2", where all slots are busy (cay uses 2, ann uses 1, bob uses 1)`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pool := agenttest.New(t, 4, withHold, func(_ int, cfg *agent.Config) { cfg.Slots = 4 })
+				pool.WaitMembers(t)
+
+				submit := func(from int, owner, need string) func() []tasks.Result {
+					s := holding(need, tasks.On("n2"))
+					s.Options.Owner = owner
+					run, err := pool.Agent(from).Submit(t.Context(), s)
+					if err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(3 * time.Second)
+					return run.Tasks
+				}
+
+				submit(3, "ann", "gpu=1")
+				submit(4, "bob", "")
+				var last func() []tasks.Result
+				for _, need := range c.own {
+					last = submit(1, "cay", need)
+				}
+
+				if got := last()[0].Waits; !strings.HasSuffix(got, c.want) {
+					t.Errorf("the task waits with %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}

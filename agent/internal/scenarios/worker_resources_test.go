@@ -38,6 +38,9 @@ func twoGPUs(t *testing.T) (first string) {
 			t.Fatal(err)
 		}
 	}
+	if err := os.CopyFS(root, fstest.MapFS{"dev/nvidia-uvm": {}}); err != nil { // or agents would run nvidia-modprobe
+		t.Fatal(err)
+	}
 	t.Cleanup(readGPUsFrom(root))
 	return first
 }

@@ -18,9 +18,9 @@ const reasons = {
 const maxTasks = 12;
 
 const list = (title, items, render) => items.length > 0 && [el('h3', { key: title }, title), el('ul', { key: title },
-	items.slice(0, maxTasks).map((x) => el('li.title', { key: x.id ?? x.run }, render(x))), items.length > maxTasks && el('li.note', `and ${count(items.length - maxTasks)} more`))];
+	items.slice(0, maxTasks).map((x) => el('li.title', { key: x.id ?? x.run ?? x.name }, render(x))), items.length > maxTasks && el('li.note', `and ${count(items.length - maxTasks)} more`))];
 
-function about(member, queued) {
+function about(member, queued, uses) {
 	const m = withTasks(member, [...running.values()].filter((t) => t.worker_id === member.id));
 	const f = m.facts ?? {};
 	const waiting = queued.filter((t) => t.worker_id === m.id);
@@ -34,6 +34,7 @@ function about(member, queued) {
 			['GPUs', m.resources?.gpu && [`${m.busy_gpus ?? '?'} of ${m.resources.gpu} busy`, f.gpu_model, f.gpu_memory && bytes(f.gpu_memory)].filter(Boolean).join(', ')],
 			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(f.load)}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
 		]),
+		list('Reserved', uses, (u) => `${u.name}: ${u.used} of ${u.total} in use by ${u.holders.map((h) => `${h.owner} (${h.amount})`).join(', ')}`),
 		list('Your agent’s tasks here', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
 		list('Waiting for this host', waiting, (t) => [link(t), el('small', lines(t.waits))]),
 		isWorker(m) && list('Other waiting jobs', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', lines(r.waits))]),
@@ -48,13 +49,16 @@ function about(member, queued) {
 }
 
 export async function openMember(id) {
-	let m = members.get(id), queued = [];
+	let m = members.get(id), queued = [], uses = [];
 	if (!m) return;
-	const content = () => about(m = members.get(id) ?? m, queued);
+	const content = () => about(m = members.get(id) ?? m, queued, uses);
 	const d = dialog('member', content());
 	d.addEventListener('click', (e) => e.target.closest('a, button') && d.close(), true); // close before a button opens its own dialog
 	while (d.open) {
+		const asked = m.slots && m.status === 'alive' ? get(`v1/members/${id}/reservations`).catch(() => []) : [];
 		queued = await get('v1/tasks?job=1&state=queued&limit=1000').catch(() => queued);
+		fill(d, content());
+		uses = await asked;
 		fill(d, content());
 		await sleep(1000);
 	}

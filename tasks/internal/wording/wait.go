@@ -107,8 +107,11 @@ func reason(w *tasks.Wait) string {
 		return fmt.Sprintf("waits until %s has sent the files of %d earlier %s", w.Worker, w.Backlog, tasks.Plural(w.Backlog, "task", "tasks"))
 
 	case tasks.WaitWorkerQueue:
-		if w.Need != "" {
-			return fmt.Sprintf("it is next on worker %q, where other hosts' tasks are using the slots or %s", w.Worker, w.Need)
+		if r := w.Resource; r != nil {
+			return fmt.Sprintf("it is next on worker %q, which is short of %s: %s of %s in use%s", w.Worker, r.Name, r.Used, r.Total, usedBy(r))
+		}
+		if w.Need != "" && w.Holders == nil {
+			return fmt.Sprintf("it is next on worker %q, and waits there for slots or %s", w.Worker, w.Need)
 		}
 		return fmt.Sprintf("it is next on worker %q, where all slots are busy", w.Worker)
 	case tasks.WaitWorkerUnreached:
@@ -220,14 +223,32 @@ func busySlots(w *tasks.Wait) string {
 }
 
 func resourceInUse(r *tasks.ResourceUse, worker string) string {
+	return fmt.Sprintf("waits for %s: %s of %s in use on %s%s", r.Name, r.Used, r.Total, worker, usedBy(r))
+}
+
+// usedBy names the owners that use a resource or, if they aren't given, the tasks. It returns "" if
+// neither is known.
+func usedBy(r *tasks.ResourceUse) string {
 	var users []string
-	for _, id := range r.Tasks {
-		users = append(users, id.Short())
+	switch {
+	case len(r.Holders) == 1:
+		users = []string{r.Holders[0].Owner}
+	case len(r.Holders) > 1:
+		for _, h := range r.Holders[:min(len(r.Holders), maxHoldersNamed)] {
+			users = append(users, h.Owner+inParentheses(h.Amount))
+		}
+	case len(r.Tasks) > 0:
+		for _, id := range r.Tasks {
+			users = append(users, id.Short())
+		}
+	default:
+		return ""
 	}
-	if r.MoreTasks {
+
+	if len(r.Holders) > maxHoldersNamed || r.Holders == nil && r.MoreTasks {
 		users = append(users, "…")
 	}
-	return fmt.Sprintf("waits for %s: %s of %s in use on %s by %s", r.Name, r.Used, r.Total, worker, strings.Join(users, ", "))
+	return " by " + strings.Join(users, ", ")
 }
 
 // Holders lists the owners that use the most slots, in parentheses, for appending to a wait

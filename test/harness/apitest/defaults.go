@@ -89,6 +89,11 @@ func (*Backend) JobUsage(context.Context, tasks.ID) ([]api.TaskUsage, error) {
 	return nil, errNotServed
 }
 
+// Reservations fails.
+func (*Backend) Reservations(context.Context, string) ([]tasks.ResourceUse, error) {
+	return nil, errNotServed
+}
+
 // PoolJobs fails.
 func (*Backend) PoolJobs(context.Context) (api.PoolJobs, error) { return api.PoolJobs{}, errNotServed }
 
