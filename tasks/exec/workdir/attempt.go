@@ -165,6 +165,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 		}
 		defer kept.Of(ctx, a).CleanUp(s.Box.Close)
 	}
+	defer kept.Of(ctx, a).CleanUp(d.keepKernels(ctx, a, s))
 	d.Offer(kept.Of(ctx, a), s)
 
 	var in stdinStream

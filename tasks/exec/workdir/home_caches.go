@@ -25,12 +25,14 @@ import (
 // Each task holds two entries of a dircache.Cache. The project's entry serves one owner and
 // project:
 //
-//	kept/NAME  the files of a cachePlace; kept belongs to the task's user
+//	kept/NAME  the files of a cachePlace or kernelCache; kept belongs to the task's user
 //	home       an empty directory, on which a task without a setup or an image mounts its own HOME
 //	times*     the files of a filetimes.Store
 //
 // The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks
 // run, the project's entry has symlinks to them.
+//
+// A task that has a GPU but no project holds one entry, which contains only kernelCaches.
 type HomeCaches struct{ *homeCaches }
 
 // homeCaches is separate so that HomeCaches stays comparable.
@@ -159,16 +161,19 @@ func (c *Config) keyOfCaches(a *tasks.Attempt) string {
 	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path), func(i *tasks.Image) string { return i.Name })
 }
 
-// keyOfSharedCaches returns the key of the shared entry. Images are told apart by their digest,
-// because a name such as ./image.tar means something else in each project. A snapshot goes by its
-// name, since it is always the owner's own system, and every installed package changes its digest.
+// keyOfSharedCaches returns the key of the shared entry.
 func (c *Config) keyOfSharedCaches(a *tasks.Attempt) string {
-	return c.keyOfOwner(a, "shared", func(i *tasks.Image) string {
-		if i.IsSnapshot() {
-			return i.Name
-		}
-		return cmp.Or(i.Digest, i.Name)
-	})
+	return c.keyOfOwner(a, "shared", identifyAcrossProjects)
+}
+
+// identifyAcrossProjects tells images apart by their digest, because a name such as ./image.tar
+// means something else in each project. A snapshot goes by its name, since it is always the owner's
+// own system, and every installed package changes its digest.
+func identifyAcrossProjects(i *tasks.Image) string {
+	if i.IsSnapshot() {
+		return i.Name
+	}
+	return cmp.Or(i.Digest, i.Name)
 }
 
 // keyOfOwner returns the cache key of one of the job owner's entries. scope says which one. The key

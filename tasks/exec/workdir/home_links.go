@@ -72,7 +72,6 @@ var cachePlaces = []cachePlace{
 // cache isn't used. linkMixed, keepNew and close do nothing on a nil *homeLinks.
 type homeLinks struct {
 	home, files *os.Root
-	path        string        // the path of files on the host
 	shown       string        // the path at which the task sees files
 	sharedPath  string        // the path of the shared caches, which files has links to
 	sharedShown string        // the path at which the task sees the shared caches
@@ -156,12 +155,7 @@ func (p cachePlace) isMoved(t *tasks.Task, env []string) bool {
 }
 
 // Caches returns the directory that an image must mount at sandbox.CachesDir, or "".
-func (d *Dir) Caches() string {
-	if d.caches == nil {
-		return ""
-	}
-	return d.caches.path
-}
+func (d *Dir) Caches() string { return d.cacheFiles }
 
 // SharedCaches returns the directory that an image must mount at sandbox.SharedCachesDir, or "".
 func (d *Dir) SharedCaches() string {
@@ -186,7 +180,7 @@ func (d *Dir) CachePlaces() (names []string) {
 }
 
 func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error) {
-	l = &homeLinks{path: files, shown: files, user: u, targets: map[string]bool{}}
+	l = &homeLinks{shown: files, user: u, targets: map[string]bool{}}
 	if l.home, err = os.OpenRoot(home); err != nil {
 		return nil, err
 	}

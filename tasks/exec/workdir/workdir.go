@@ -27,16 +27,17 @@ type Dir struct {
 	cfg  *Config       // the Config that Run was called with
 	link string        // the Shortcut link that points to base or to a view's scratch directory, or ""
 
-	carrier  *carrier         // nil unless the task has a checkpoint
-	placed   placedInputs     // the inputs' original state, recorded by Place
-	layout   *layout          // may be nil
-	covered  coverage         // in a project, the names that other inputs occupy; set by Place
-	parts    []*tasks.Content // the project parts that the directory started with
-	baseline *projectBaseline // nil unless changes to a project are returned
-	caches   *homeLinks       // may be nil
-	view     *view            // set if RunIn created the directory; may be nil
-	ofCall   bool             // the Dir receives one call's inputs, in a Resident's directory
-	unlisted string           // a name at the top that a topWalk skips; may be empty
+	carrier    *carrier         // nil unless the task has a checkpoint
+	placed     placedInputs     // the inputs' original state, recorded by Place
+	layout     *layout          // may be nil
+	covered    coverage         // in a project, the names that other inputs occupy; set by Place
+	parts      []*tasks.Content // the project parts that the directory started with
+	baseline   *projectBaseline // nil unless changes to a project are returned
+	caches     *homeLinks       // may be nil
+	cacheFiles string           // the files of the cache entry that the task uses; may be empty
+	view       *view            // set if RunIn created the directory; may be nil
+	ofCall     bool             // the Dir receives one call's inputs, in a Resident's directory
+	unlisted   string           // a name at the top that a topWalk skips; may be empty
 
 	keeping       *keeping // set while Collect is packing the output project.KeptChanges
 	beforeKeeping func()   // called once Collect has found changes to pack; may be nil
