@@ -58,11 +58,7 @@ func (b *Batch) check(t *tasks.Task) error {
 		return err
 	}
 
-	options, err := opaque.OptionsOf(t, b.Options)
-	if err != nil {
-		return err
-	}
-	if err := t.CheckNeed(options.Need); err != nil {
+	if _, err := opaque.OptionsOf(t, b.Options); err != nil {
 		return err
 	}
 	return checkJobInputs(b.Options.Start, t)
