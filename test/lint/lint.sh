@@ -22,13 +22,13 @@ python=(docs/deploy docs/examples/{python,snakemake,training} tasks/runner/inter
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
-  .ci/* test/compat/*.sh test/{lint,tools}/*.sh test/suites/{clients,images,libraries,machine,mine,oracle,snakemake,pipe,slurm,strangers}.sh test/suites/{machine,mine}/*.sh \
+  .ci/* test/compat/*.sh test/{lint,tools}/*.sh test/suites/{clients,gpu,images,libraries,machine,mine,oracle,snakemake,pipe,slurm,strangers}.sh test/suites/{machine,mine}/*.sh \
   test/measure/{bare,hosts,laptop,many-hosts,mine,shapes}.sh test/measure/peers/*.sh docs/deploy/worker.sbatch || status=1
 
-flake8 agent/client/python test/measure/peers "${python[@]}" || status=1
+flake8 agent/client/python test/measure/peers test/suites/gpu "${python[@]}" || status=1
 mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \
   agent/client/python/{scagent,snakemake_executor_plugin_scagent,tests} "${python[@]}" || status=1
-mypy --strict --config-file test/lint/peers.ini --cache-dir /dev/null test/measure/peers || status=1
+mypy --strict --config-file test/lint/peers.ini --cache-dir /dev/null test/measure/peers test/suites/gpu || status=1
 
 cd "$work"
 ../node_modules/.bin/eslint --max-warnings 0 agent docs tasks || status=1
