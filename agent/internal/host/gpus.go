@@ -61,11 +61,12 @@ func createDevices(ctx context.Context, gpus *facts.GPUs) error {
 	ctx, cancel := context.WithTimeout(ctx, driverTimeout)
 	defer cancel()
 
-	var errs []error
 	for _, args := range gpus.ModprobeArgs() {
-		errs = append(errs, exec.CommandContext(ctx, "nvidia-modprobe", args...).Run())
+		if err := exec.CommandContext(ctx, "nvidia-modprobe", args...).Run(); err != nil {
+			return err
+		}
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // Remarks returns what "scagent doctor" should say about the host's resources.

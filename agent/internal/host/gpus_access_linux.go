@@ -16,6 +16,7 @@ import (
 
 // isDenied reports whether the permissions of a device file in Root keep a user from opening it. A
 // nil user is the agent's own. It doesn't open the device, because that would wake the card.
+// Drivers and udev grant reading and writing together, so it checks only reading.
 func isDenied(u *process.User, device string) bool {
 	flags := 0
 	if u != nil {
@@ -23,7 +24,7 @@ func isDenied(u *process.User, device string) bool {
 	}
 
 	err := process.AsUser(u, func() error {
-		return unix.Faccessat(unix.AT_FDCWD, filepath.Join(Root, device), unix.R_OK|unix.W_OK, flags)
+		return unix.Faccessat(unix.AT_FDCWD, filepath.Join(Root, device), unix.R_OK, flags)
 	})
 	return errors.Is(err, unix.EACCES)
 }

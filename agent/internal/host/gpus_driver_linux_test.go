@@ -70,7 +70,6 @@ func TestImageGetsOnlyTheRunningDriver(t *testing.T) {
 	useCache(t, "lib32/libcuda.so.1", "lib/libcuda.so.1", "lib/libGL.so.1")
 	t.Setenv(libraryPath, filepath.Join(Root, "stubs"))
 	t.Setenv("PATH", filepath.Join(Root, "bin"))
-	os.Chmod(filepath.Join(Root, "dev/nvidia3"), 0o666)
 	os.Chmod(filepath.Dir(Root), 0o755) // for the user of images
 	gpus := findGPUs(t.Context(), cfg)
 
