@@ -140,6 +140,10 @@ type Cause struct {
 	// it.
 	DoubtfulInput string `json:"doubtful_input,omitempty"`
 
+	// MissingVariables lists the submitter's environment variables that a task with a Project didn't
+	// inherit, such as credentials, separated by spaces. Outcome.Text doesn't mention them.
+	MissingVariables string `json:"missing_variables,omitempty"`
+
 	// Blob is used only by the master. It is the hash of the missing input for CauseTempLost and
 	// CauseTempUnreachable. Clients don't get it, because a hash gives access to the content.
 	Blob string `json:"-"`

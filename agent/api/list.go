@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 )
 
 // ListRequest is the body of POST /v1/runs/{id}/list. It lists all the tasks that the client
@@ -39,6 +40,7 @@ func WithCommon(own, common *tasks.Task) tasks.Task {
 	t.Setup = common.Setup
 	t.Image = common.Image
 	t.SecretEnv = maps.Clone(common.SecretEnv)
+	inherited.Copy(&t, common)
 	return t
 }
 

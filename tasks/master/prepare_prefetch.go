@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -25,7 +26,10 @@ func (t *task) announce(w *worker) {
 	}
 
 	dropInlineContents(&what)
-	what.SecretEnv = nil // w may never get the task
+
+	// w may never get the task.
+	what.SecretEnv = nil
+	inherited.Copy(&what, &tasks.Task{})
 	w.link.SendAnnounce(t.ID, wire.AppendOffered(nil, &what))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -11,8 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// When a job is only kept because nobody has read its results, the values of its secret variables
-// are removed. Their names are kept, so that a retry asks for them.
+// When a job is only kept because nobody has read its results, the values of its secret and
+// inherited variables are removed. Their names are kept, so that a retry can say what is missing.
 
 // removeSecrets removes the values of secret variables from the records of ended runs. After an
 // error, the next start of the master tries again.
@@ -62,6 +63,7 @@ func removeSecretsOfSpec(spec *[]byte) (hadSecrets bool) {
 		return false
 	}
 
+	hadSecrets = inherited.RemoveValues(&t)
 	for name, value := range t.SecretEnv {
 		hadSecrets = hadSecrets || value != taskmeta.RemovedSecret
 		t.SecretEnv[name] = taskmeta.RemovedSecret

@@ -272,11 +272,11 @@ func (p *Policy) Check(t *tasks.Task) error {
 		return err
 	}
 
-	if t.HostHome && !p.allowsVariable("HOME") {
+	if t.HostHome && !p.AllowsVariable("HOME") {
 		return &Refusal{EnvNotAllowed, "this worker doesn't let tasks set HOME; hint: remove -host-home"}
 	}
 	for name := range t.Env {
-		if !p.allowsVariable(name) {
+		if !p.AllowsVariable(name) {
 			return &Refusal{EnvNotAllowed, fmt.Sprintf("this worker doesn't let tasks set the variable %.80q", name)}
 		}
 	}
@@ -284,7 +284,8 @@ func (p *Policy) Check(t *tasks.Task) error {
 	return p.checkDir(t.Dir, filepath.Clean)
 }
 
-func (p *Policy) allowsVariable(name string) bool {
+// AllowsVariable reports whether tasks may set or inherit an environment variable.
+func (p *Policy) AllowsVariable(name string) bool {
 	return (len(p.Env.Allow) == 0 || matches(p.Env.Allow, name)) && !matches(p.Env.Refuse, name)
 }
 

@@ -43,6 +43,7 @@ const (
 	MissingOutputDir Code = "missing_output_dir"
 	NoProgram        Code = "no_program"
 	ProgramInHome    Code = "program_in_home"
+	MissingVariables Code = "missing_variables"
 	NotReusable      Code = "not_reusable"
 )
 
@@ -85,6 +86,8 @@ type Context struct {
 	// HowToKeep returns advice on how to keep a file that was discarded. It is nil if the caller
 	// doesn't know the job's command line.
 	HowToKeep func(name string) string
+
+	project string // from Printer.Project
 }
 
 // Of returns the notices of a task that has ended.
@@ -98,6 +101,7 @@ func Of(t *api.TaskStatus, c Context) []Notice {
 
 	r.readRemarks()
 	r.readProjectPath()
+	r.readVariables()
 	r.readFiles()
 	r.readPrograms()
 	r.readMissedPaths()

@@ -18,6 +18,9 @@ type Printer struct {
 	// and records that they now have been. If it is nil, every job reports such conditions again.
 	IsNew func(condition string) bool
 
+	// Project is the path of the job's project, if the caller knows it. Not every result has it.
+	Project string
+
 	known  map[string]bool          // conditions that IsNew was asked about
 	said   map[Code]map[string]bool // the topics already shown for each code
 	missed missed.Findings
@@ -25,6 +28,7 @@ type Printer struct {
 
 // Show writes the notices of a task.
 func (p *Printer) Show(t *api.TaskStatus, c Context) {
+	c.project = p.Project
 	for _, n := range Of(t, c) {
 		isDue := true
 		if n.Code == MissedPaths {

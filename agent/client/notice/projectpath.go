@@ -33,5 +33,5 @@ func (r *reading) projectPath() string {
 	if origin := r.task.Origin; origin != nil && origin.Project != nil {
 		return origin.Project.Path
 	}
-	return ""
+	return r.project
 }

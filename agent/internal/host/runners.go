@@ -118,6 +118,8 @@ func workConfig(cfg *Config, s *supervisor.Supervisor) workdir.Config {
 			FileBytes: limits.FileBytes,
 			Output:    limits.OutputBytes,
 		},
+		AllowsVariable: cfg.Policy.AllowsVariable,
+
 		Spares:   workdir.NewSpares(root, cfg.User),
 		Layouts:  workdir.NewLayouts(root, cfg.User, cfg.Budget),
 		Shortcut: workdir.NewShortcut(root),

@@ -142,6 +142,9 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 			return 0, b.readJob(ctx, sender)
 		}
 
+		b.out.notices.Project = sender.Out.Notices.Project
+		b.out.notices.IsNew = sender.Out.Notices.IsNew
+
 		s := &session{bridge: b, sender: sender, client: sender.Client, files: newFiles(sender, b.options.Exclude)}
 		return 0, s.serve(ctx, sender.Stop)
 	})

@@ -25,7 +25,7 @@ var (
 	// result of a file or repository task.
 	flagsOfSharedJob = []string{
 		"interpreter", "interpreter-version", "git", "ref", "entrypoint",
-		"project", "project-root", "project-max", "discard", "out", "out-always", "out-dir",
+		"project", "project-root", "project-max", "inherit-env", "discard", "out", "out-always", "out-dir",
 		"where", "force", "j", "hedge", "halt", "pause", "after", "after-any", "keep",
 		"join", "cluster", "secret-file", "open", "insecure", "bind", "advertise", "iface", "no-multicast",
 	}

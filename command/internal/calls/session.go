@@ -67,6 +67,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	run := s.batch.Run
 	stop.Submitted(run)
 	first := &ready{Protocol: protocolVersion, Run: run, Slots: slots, LacksPath: s.project.lacksPath}
+	first.Credentials = s.options.Credentials(s.sender.Env)
 	if s.options.resultsDir != "" {
 		first.HashSeed = opaque.HashSeed(run)
 		first.AcceptsHints = true

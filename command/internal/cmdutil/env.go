@@ -26,6 +26,7 @@ type Env struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Getenv         func(string) string
+	Environ        func() []string // lists all variables, for tasks to inherit; may be nil
 	// Terminal reports whether standard output is a terminal.
 	Terminal bool
 	// Width is the number of columns of that terminal, or 0 if unknown.
@@ -80,6 +81,7 @@ func NewEnv() *Env {
 		Stdout:      os.Stdout,
 		Stderr:      os.Stderr,
 		Getenv:      os.Getenv,
+		Environ:     os.Environ,
 		Terminal:    isTerminal(os.Stdout),
 		Width:       width,
 		InTerminal:  isTerminal(os.Stdin),

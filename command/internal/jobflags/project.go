@@ -28,6 +28,7 @@ type ProjectOptions struct {
 	projectRoot string
 	projectMax  cmdflag.SizeValue
 	always      bool
+	inheritsEnv bool
 	discard     []string
 	cacheDirs   []string
 
@@ -43,6 +44,7 @@ func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.Bool(&o.project, "project", "run each task in a copy of the current directory, and apply its changes to your directory if it succeeds. Implies -trusted")
 	f.Bool(&o.always, "always", "with -project, apply a task's changes whatever its exit status")
 	f.List(&o.discard, "discard", "discard changes to files that match `PATTERN`, such as a cache that every task rewrites; patterns work as in -exclude (repeatable)")
+	f.Bool(&o.inheritsEnv, "inherit-env", "with -project, give tasks your environment variables, except for credentials and those that describe this host. This is the default unless the pool is open; switch it off with -inherit-env=false")
 	f.Text(&o.projectRoot, "project-root", "upload `DIR`, a directory above the current one, but still run the command in your current subdirectory. Implies -project")
 	f.Add(&o.projectMax, "project-max", "refuse to upload a project larger than `SIZE`; if you set this explicitly, a task also fails if its changes exceed SIZE")
 	f.Bool(&o.Local.Private, "local", "run on this host without a pool, using a private agent inside this process")
@@ -73,6 +75,8 @@ func (o *Job) checkProject() error {
 		return errors.New("-project-root is empty: expected a directory above the current one")
 	case !o.HasProject() && o.Flags.IsSet("project-max"):
 		return errors.New("-project-max needs -project")
+	case !o.HasProject() && o.inheritsEnv:
+		return errors.New("-inherit-env needs -project; hint: without a project, name variables with -env")
 	case !o.HasProject() && o.always:
 		return errors.New("-always needs -project; hint: without a project, use -out-always")
 	case !o.HasProject() && len(o.discard) > 0:

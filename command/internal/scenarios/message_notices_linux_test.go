@@ -30,6 +30,7 @@ var advisoryFields = map[string]bool{
 	"NoProjectPath":    false,
 	"NotReusable":      false,
 	"ProgramInHome":    false,
+	"MissingVariables": false,
 }
 
 // factualFields give no notice for one task. They explain its failure, are fields of status, or enter the summary of a job.

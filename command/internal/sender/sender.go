@@ -60,6 +60,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 				return 0, err
 			}
 			e.NoteJoinError(&info)
+			o.InheritVariables(e, &b.Task, info.Posture == "secured")
 		}
 
 		if err := o.ResolveHosts(ctx, e, c); err != nil {
@@ -96,12 +97,17 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		hint := hints.NewMissingFiles(e, o, b.Listing)
 		hint.SystemOf = systemsOfWorkers(ctx, c)
 
+		out := follow.NewStreams(e)
+		if p := b.Task.Project; p != nil {
+			out.Notices.Project = p.Path
+		}
+
 		return send(ctx, &Sender{
 			Env:     e,
 			Client:  c,
 			Stop:    stop,
 			Builder: b,
-			Out:     follow.NewStreams(e),
+			Out:     out,
 			Hint:    hint,
 		})
 	})

@@ -29,7 +29,9 @@ type projectWorker struct {
 	project string // its directory exists, and the project does not
 	layer   []byte
 
-	cacheBytes int64 // for the next start
+	// For the next start.
+	cacheBytes int64
+	env        map[string]string
 
 	gpu    *sandbox.GPU // what an image gets for a GPU
 	gpuErr error
@@ -82,6 +84,8 @@ func newProjectWorker(t *testing.T, kind workerKind) *projectWorker {
 func (w *projectWorker) start() {
 	w.budget = budget.New(budget.Config{Dir: w.state, Bytes: w.cacheBytes})
 	w.work = workdir.Config{Root: w.state + "/work", HomeCaches: workdir.NewHomeCaches(w.state+"/homes", w.state+"/cache-dirs", w.budget, nil)}
+	w.work.Env = w.env
+	w.work.AllowsVariable = func(name string) bool { return name != "REFUSED" }
 	if w.kind.otherUser && suite.Has(suite.OtherUsers) {
 		w.work.User = &process.User{Name: "nobody", UID: 65534, GID: 65534}
 	}

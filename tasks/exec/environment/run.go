@@ -89,6 +89,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		do = img.running(ctx, own, advisingEntrypoint(a.Task, do))
 		r.image = img
 		r.work = workInImage(r.work)
+		r.work.Image = &imageWithMounts{ctx: ctx, image: img, mounts: a.Task.Mounts}
 		r.work.Env = img.usableVariables(ctx, r.work.Env, a.Task.Mounts)
 	}
 

@@ -73,14 +73,26 @@ func (img *image) usableVariables(ctx context.Context, ofWorker map[string]strin
 		return ofWorker
 	}
 
-	ofImage := variablesByName(img.variant.Env)
-	isVisible := func(path string) bool { return isMounted(mounts, path) || img.hasPath(ctx, path) }
+	seen := &imageWithMounts{ctx: ctx, image: img, mounts: mounts}
 
 	env := maps.Clone(ofWorker)
-	maps.DeleteFunc(env, func(name, value string) bool {
-		return workdir.HasVariable(ofImage, name) || !workdir.IsUsableValue(value, isVisible)
-	})
+	maps.DeleteFunc(env, func(name, value string) bool { return seen.Sets(name) || !workdir.IsUsableValue(value, seen.HasPath) })
 	return env
+}
+
+// imageWithMounts is an image as one attempt sees it. It implements workdir.Image.
+type imageWithMounts struct {
+	ctx    context.Context
+	image  *image
+	mounts []tasks.Mount
+}
+
+func (i *imageWithMounts) Sets(variable string) bool {
+	return workdir.HasVariable(variablesByName(i.image.variant.Env), variable)
+}
+
+func (i *imageWithMounts) HasPath(path string) bool {
+	return isMounted(i.mounts, path) || i.image.hasPath(i.ctx, path)
 }
 
 func variablesByName(entries []string) map[string]string {

@@ -48,9 +48,19 @@ type Config struct {
 	Limits   process.Limits // apply to each process
 	// Env contains the variables that this host gives to all tasks. HostEnv filters them.
 	Env map[string]string
+	// AllowsVariable reports whether a task may inherit a variable. If it is nil, all are allowed.
+	AllowsVariable func(name string) bool
+	// Image describes the image in which the attempts run. It is nil if they run on the host.
+	Image Image
 	// Environments runs the attempts that have a Setup or an Image. If it is nil, such attempts are
 	// refused.
 	Environments Environments
+}
+
+// Image answers questions about the container image of an attempt.
+type Image interface {
+	Sets(variable string) bool
+	HasPath(path string) bool
 }
 
 // Run creates an attempt's work directory with its inputs, calls do, adds the outputs to do's
@@ -166,6 +176,12 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 		defer kept.Of(ctx, a).CleanUp(s.Box.Close)
 	}
 	defer kept.Of(ctx, a).CleanUp(d.keepKernels(ctx, a, s))
+
+	if a.Task.Project != nil {
+		if err := d.inheritVariables(a.Task, s); err != nil {
+			return unready(ctx, err)
+		}
+	}
 	d.Offer(kept.Of(ctx, a), s)
 
 	var in stdinStream

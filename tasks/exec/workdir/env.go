@@ -28,13 +28,13 @@ const (
 
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-// inherited lists the agent's variables that tasks inherit, in addition to PATH. The last three are
+// ofAgent lists the agent's variables that tasks inherit, in addition to PATH. The last three are
 // for Windows, where few programs start without them.
-var inherited = []string{"LANG", "TZ", "SystemRoot", "ComSpec", "PATHEXT"}
+var ofAgent = []string{"LANG", "TZ", "SystemRoot", "ComSpec", "PATHEXT"}
 
-// inheritedOnWindows lists further variables that tasks inherit on Windows. Programs use them to
+// ofAgentOnWindows lists further variables that tasks inherit on Windows. Programs use them to
 // find installed software and shared data.
-var inheritedOnWindows = []string{
+var ofAgentOnWindows = []string{
 	"SystemDrive", "windir", "OS", "COMPUTERNAME", "NUMBER_OF_PROCESSORS", "PROCESSOR_ARCHITECTURE",
 	"ProgramData", "ProgramFiles", "ProgramFiles(x86)", "ProgramW6432", "CommonProgramFiles",
 }
@@ -85,7 +85,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	}
 
 	set("PATH", cmp.Or(os.Getenv("PATH"), defaultPath))
-	for _, name := range inherited {
+	for _, name := range ofAgent {
 		if v, ok := os.LookupEnv(name); ok {
 			set(name, v)
 		}
@@ -164,7 +164,7 @@ func appendTaskVariables(env []string, t *tasks.Task, names []string) ([]string,
 
 // setWindowsVariables sets the variables that programs for Windows expect.
 func (d *Dir) setWindowsVariables(home string, set func(name, value string)) {
-	for _, name := range inheritedOnWindows {
+	for _, name := range ofAgentOnWindows {
 		if v, ok := os.LookupEnv(name); ok {
 			set(name, v)
 		}

@@ -14,11 +14,12 @@ import (
 // RunAndExplain calls RunAndCollect, and then records in the outcome's Cause why the submitter may
 // not get the files they expect: the task declared no outputs, an output's directory didn't exist,
 // a result was still being written, or the task wrote outside its project. It also records that a
-// failed task used a program from the real home directory. It leaves the outcome's Text unchanged,
-// because commands would print it for every task.
+// failed task used a program from the real home directory, and which variables the task lacked. It
+// leaves the outcome's Text unchanged, because commands would print it for every task.
 func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	out := d.runAndFindUnfinished(a.Task, s, func() tasks.Outcome { return d.runAndFindMissing(ctx, a, s, do) })
 	d.noteProgramInHome(&out, a.Task, s)
+	d.NoteMissingVariables(&out)
 	return out
 }
 

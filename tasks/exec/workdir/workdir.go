@@ -39,6 +39,8 @@ type Dir struct {
 	ofCall     bool             // the Dir receives one call's inputs, in a Resident's directory
 	unlisted   string           // a name at the top that a topWalk skips; may be empty
 
+	missingVariables string // for tasks.Cause
+
 	keeping       *keeping // set while Collect is packing the output project.KeptChanges
 	beforeKeeping func()   // called once Collect has found changes to pack; may be nil
 

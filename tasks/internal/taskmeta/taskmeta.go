@@ -44,6 +44,9 @@ const (
 	Activated           Key = "scagent-activated"
 )
 
+// Inherited belongs to package inherited. Its value is as private as Task.SecretEnv.
+const Inherited Key = "scagent-inherited"
+
 // These belong to package opaque.
 const (
 	Function    Key = "scagent-function" // the name that task lists display for a call

@@ -92,6 +92,7 @@ func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.
 	}
 
 	out = h.dir.WithWarnings(out)
+	h.dir.NoteMissingVariables(&out)
 	h.files.CollectInto(ctx, a, &out)
 	environment.NoteMisses(environment.ViewOf(h.spec), a.Task, &out)
 	if keptValue != nil {

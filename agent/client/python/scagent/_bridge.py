@@ -10,7 +10,7 @@ import json
 import os
 import shutil
 import subprocess
-from typing import IO, Any, Callable, cast
+from typing import IO, Any, cast
 
 from ._errors import BrokenPool
 from ._notices import split_hints, warn
@@ -65,7 +65,6 @@ class Bridge:
 
     Args:
         no_match_hint: a hint to add to the error if no worker matches.
-        meanwhile: work to do while the process starts.
     """
 
     def __init__(
@@ -74,7 +73,6 @@ class Bridge:
         env: dict[str, str],
         cwd: str | None = None,
         no_match_hint: str = "",
-        meanwhile: Callable[[], None] | None = None,
     ) -> None:
         self._no_match_hint = no_match_hint
         self._program = find_program()
@@ -99,8 +97,6 @@ class Bridge:
         self._stdin = cast(IO[bytes], self._process.stdin)
         self._stdout = cast(IO[bytes], self._process.stdout)
         try:
-            if meanwhile:
-                meanwhile()
             self.ready = self._await_ready()
         except BaseException:
             self.close()

@@ -117,16 +117,6 @@ class Dispatcher:
         self._variables.warn_of_missing(self.codec.modules.names)
         return {}
 
-    def add_inherited(self, about: Message) -> None:
-        """Adds the inherited variables that the code names to a message.
-
-        Call it after the call was pickled and its modules were shared.
-        """
-        if "secrets" not in about:
-            return
-        if bundle := self._variables.bundle(self.codec.modules.names):
-            about["secrets"] = {**about["secrets"], **bundle}
-
     def submit(self, pickled: Pickled) -> Call:
         call = Call(self)
         args = call_args(self.next_index(), pickled.segments)
@@ -153,7 +143,6 @@ class Dispatcher:
         with self._lock:
             self.check_open()
             self._share_new_modules()
-            self.add_inherited(sweep.about)
 
             sweep.unsent += len(calls)
             self._pending.append((Slice(span, 0, calls), _IN_GROUP))
@@ -194,7 +183,6 @@ class Dispatcher:
                 message["files"] = {file: file.path for file in own}
 
             self._share_new_modules()
-            self.add_inherited(message)
             if urgent and not self._pending_shares:
                 self._pending.appendleft((call, message))
             else:

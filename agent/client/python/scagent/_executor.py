@@ -40,7 +40,7 @@ from ._script import check_guard
 from ._script_source import read_script
 from ._spool import File, Spool
 from ._submitter import Submitter, View
-from ._variables import Variables, names_set_by, withheld_credentials
+from ._variables import Variables, names_set_by, withheld_values
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
@@ -59,10 +59,9 @@ class Executor(Submitter):
         initargs: the arguments of the initializer.
         max_tasks_per_child: replace each process after this many calls.
         project: a directory, or True for the current one. Each call runs in a
-            copy of it, with the environment variables that the script has set
-            or that the code reads by name, and with the changes that the
-            script's top level made to modules. The call's changes to files
-            are copied back.
+            copy of it, with your environment variables, and with the changes
+            that the script's top level made to modules. The call's changes to
+            files are copied back.
         import_main: run the script's top-level code in each process first,
             like the spawn start method. The script needs a __main__ guard.
         environment: "mine" uploads this process's installed packages, and its
@@ -78,6 +77,8 @@ class Executor(Submitter):
         where: a query that selects workers, such as "facts.cpus >= 8".
         need: resources to reserve for each call, such as {"gpu": 1}.
         env: environment variables for the calls.
+        inherit_env: False sends a project's calls only the variables that the
+            script has set. Default: True, unless the pool is open.
         host_home: set HOME to the real home directory of the user who runs the
             calls, instead of the work directory.
         retry: how many times to retry a call that raises, crashes or times
@@ -117,6 +118,7 @@ class Executor(Submitter):
         where: str | None = None,
         need: Pairs = None,
         env: Pairs = None,
+        inherit_env: bool | None = None,
         host_home: bool = False,
         retry: int = 0,
         timeout: float | None = None,
@@ -155,6 +157,7 @@ class Executor(Submitter):
             "where": where,
             "need": need,
             "env": env,
+            "inherit-env": "false" if inherit_env is False else inherit_env,
             "host-home": bool(host_home),
             "retry": retry,
             "timeout": timeout and f"{timeout:f}s",
@@ -166,6 +169,7 @@ class Executor(Submitter):
             "trusted": "false" if allow_token_workers else True,
         }
 
+        bridge = None
         spool = Spool()
         options["results"] = spool.dir
         try:
@@ -200,25 +204,23 @@ class Executor(Submitter):
                 pickled = codec.encode(initializer, tuple(initargs), {})
                 segments, files = pickled.segments, pickled.files
 
-            steps: list[object] = []
-
-            def plan_replay() -> None:
-                if self._project and not (import_main or self._is_like_loky):
-                    from ._replay_plan import Plan  # slow to import
-
-                    # With local=True, calls inherit the credentials anyway.
-                    withheld = {} if local else withheld_credentials(given)
-                    plan = Plan(codec, initializer, withheld)
-                    steps.extend(plan.steps)
-                    files.update(plan.files)
-
             words = flags_of(options) + further
             given = values_of(words, "env", "secret-env")
             with codec.notices.reading_image(image):
-                bridge = _connect(
-                    words, self._project, local, remedy, plan_replay
-                )
+                bridge = _connect(words, self._project, local, remedy)
+
+            steps: list[object] = []
+            if self._project and not (import_main or self._is_like_loky):
+                from ._replay_plan import Plan  # slow to import
+
+                # With local=True, calls inherit the credentials anyway.
+                names = [] if local else bridge.ready.get("credentials", [])
+                plan = Plan(codec, initializer, withheld_values(names, given))
+                steps.extend(plan.steps)
+                files.update(plan.files)
         except BaseException:
+            if bridge:
+                bridge.close()
             spool.close()
             raise
 
@@ -319,7 +321,6 @@ class Executor(Submitter):
         settings = pickle.dumps({**self._settings, "detached": True})
         inputs = self._dispatcher.shared_inputs()
         inputs[SETTINGS] = self._dispatcher.spool.store([settings])
-        self._dispatcher.add_inherited(about)
 
         with self._codec.notices.waiting("submitting the job"):
             run = hand_over(self._dispatcher, about, inputs, calls)
@@ -393,11 +394,7 @@ def _job_name() -> str:
 
 
 def _connect(
-    flags: list[str],
-    project: Project | None,
-    local: bool,
-    remedy: str,
-    meanwhile: Callable[[], None],
+    flags: list[str], project: Project | None, local: bool, remedy: str
 ) -> Bridge:
     """Starts the bridge. remedy is the hint to show if no worker matches."""
     variables = dict(os.environ)
@@ -412,4 +409,4 @@ def _connect(
         variables["PATH"] = os.pathsep.join(programs)
 
     start = project.start if project else None
-    return Bridge(flags, variables, start, remedy, meanwhile)
+    return Bridge(flags, variables, start, remedy)

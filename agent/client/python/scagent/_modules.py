@@ -13,10 +13,9 @@ import sys
 import threading
 import types
 import zipfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
-from typing import Any
 
 from ._bytecode import imports_of, imports_of_module, read_cached
 from ._companions import Companions
@@ -31,9 +30,6 @@ LAYOUT = "layout.json"
 
 # The archive's directory for compiled code. Only the same Python looks there.
 BYTECODE = f"bytecode-{importlib.util.MAGIC_NUMBER.hex()}"
-
-# A longer collection of strings is data, not a list of variables.
-MAX_LISTED_NAMES = 64
 
 COMPILED = tuple(EXTENSION_SUFFIXES)
 
@@ -152,16 +148,6 @@ class Modules:
         spec = _spec_of(sys.modules.get(name))
         file = spec and spec.origin or ""
         return file.endswith(".py") and self._is_own(name, file)
-
-    def add_names(self, values: Iterable[object]) -> None:
-        """Adds the strings among a function's globals or defaults to names."""
-        for value in values:
-            parts: Any = [value]
-            if type(value) in (tuple, list, set, frozenset, dict):
-                parts = value
-            if len(parts) <= MAX_LISTED_NAMES:
-                strings = [part for part in parts if type(part) is str]
-                self.names.update(filter(str.isidentifier, strings))
 
     def _is_outdated(self) -> bool:
         # A reload gives a module a new spec.

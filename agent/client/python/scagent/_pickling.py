@@ -353,7 +353,6 @@ class _Pickler(BasePickler):
 
     def _reduce_class(self, cls: type, reduced: Any) -> Any:
         make, args, state, _, _, setter = reduced
-        self._codec.modules.add_names(state[0].values())
         state = setter, state, self._token(cls), self._versions.of(cls)
         return make, args, state, None, None, _state.set_class
 
@@ -372,9 +371,6 @@ class _Pickler(BasePickler):
             (name, self._versions.of(value), value)
             for name, value in slots["__globals__"].items()
         ]
-        self._codec.modules.add_names(slots["__globals__"].values())
-        self._codec.modules.add_names(function.__defaults__ or ())
-        self._codec.modules.add_names((function.__kwdefaults__ or {}).values())
         slots["__globals__"] = {}
 
         args = code, _Namespace(module), *rest

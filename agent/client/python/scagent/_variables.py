@@ -1,7 +1,7 @@
 """Chooses the environment variables to send with calls.
 
-These are the variables that the script has set, and the inherited variables
-whose names appear in the code that is sent.
+These are the variables that the script has set. The scagent binary chooses
+among those that the script has inherited.
 """
 
 from __future__ import annotations
@@ -9,14 +9,12 @@ from __future__ import annotations
 import contextlib
 import fnmatch
 import functools
-import json
 import os
 import re
 import sys
 import tempfile
 from collections.abc import Container, Iterable
 
-from ._inherited import BUNDLE
 from ._notices import inform, warn
 
 # These variables describe a host or select its devices, so they aren't sent.
@@ -24,45 +22,6 @@ OF_HOST = re.compile(
     r"PATH|HOME|USERPROFILE|TMPDIR|TMP|TEMP|PWD|OLDPWD|SCAGENT_.*"
     r"|.*_VISIBLE_(DEVICES|CORES|CHIPS|MODULES)|CUDA_DEVICE_ORDER"
     r"|GPU_DEVICE_ORDINAL|ZE_AFFINITY_MASK|ONEAPI_DEVICE_SELECTOR"
-)
-
-# If these are inherited, they describe the caller's host, login or software.
-# A script that sets one does so for its calls too.
-OF_LOGIN = re.compile(
-    r"USER(NAME|DOMAIN)?|LOGNAME|UID|SHELL|SHLVL|MAIL|HOST(NAME|TYPE)?|OSTYPE"
-    r"|LANG(UAGE)?|LC_.*|TZ|(WAYLAND_)?DISPLAY|XAUTHORITY|COLORTERM|TERM_.*"
-    r"|TMUX.*|STY|EDITOR|VISUAL|BROWSER|(XDG|SSH|SUDO|DBUS|GPG|WSL)_.*"
-    r"|(LD|DYLD|CONDA|MAMBA|PYENV|SLURM|PBS|KUBERNETES)_.*|VIRTUAL_ENV.*"
-    r"|PYTHON[A-Z]+|(MAN|INFO|PKG_CONFIG_)PATH|(JAVA|CUDA)_(HOME|PATH)"
-    r"|(HTTPS?|FTP|ALL|NO)_PROXY|SSL_CERT_.*|.*_CA_BUNDLE"
-    r"|OS|COMSPEC|PATHEXT|WINDIR|SYSTEM(ROOT|DRIVE)|COMPUTERNAME"
-    r"|(LOCAL)?APPDATA|HOME(DRIVE|PATH)|PROGRAM(DATA|FILES)"
-    r"|NUMBER_OF_PROCESSORS|PROCESSOR_.*",
-    re.IGNORECASE,
-)
-
-# MAX_TOKENS and TOKENIZER are no credentials, but PGPASSWORD and APIKEY are.
-CREDENTIAL = re.compile(
-    r"SECRET|PASSW|PASSPHRASE|CREDENTIAL|(TOKEN|KEY)(?![A-Z])|API_?KEY"
-    r"|(?<![A-Z])(PASS|PWD?|PAT|AUTH|AUTHORIZATION|BEARER|JWT|COOKIE|CREDS?"
-    r"|DSN|WEBHOOK|PRIVATE)(?![A-Z])",
-    re.IGNORECASE,
-)
-
-# These keys select data. But Azure has secrets such as COSMOS_PRIMARY_KEY, so
-# the value must also be shorter than a generated key.
-KEY_OF_DATA = re.compile(
-    r"(?<![A-Z])((SORT|PRIMARY|FOREIGN|UNIQUE|PARTITION|SHARD|RANGE|ROW|INDEX"
-    r"|GROUP|JOIN|MERGE|LOOKUP|CACHE|LABEL|METRIC)_?KEY"
-    r"|KEY_(COL(UMN)?S?|FIELDS?|NAME|PREFIX|SIZE|LENGTH|TYPE))(?![A-Z])",
-    re.IGNORECASE,
-)
-MIN_GENERATED_KEY_LENGTH = 20
-
-# A URL or a connection string may contain a password, whatever its name is.
-VALUE_WITH_CREDENTIAL = re.compile(
-    r"://[^/\s]+@|(password|pwd|secret|token|key|sig)=|PRIVATE KEY",
-    re.IGNORECASE,
 )
 
 # Python, notebooks and libraries set these for themselves.
@@ -101,36 +60,12 @@ class Variables:
         self._inherited = inherited
         self._reported: set[str] = set()
         self._last: tuple[object, dict[str, str]] = None, {}
-        self._last_bundle: tuple[object, dict[str, str]] = None, {}
 
     def for_project(self) -> dict[str, str]:
         """Returns the variables to send, and tells the user of new ones."""
         variables = self._of_script()
         self._report(variables)
         return variables
-
-    def bundle(self, named: set[str]) -> dict[str, str]:
-        """Returns the inherited variables among named, packed for _inherited.
-
-        named may only grow from one call to the next.
-        """
-        state = len(named), self._last[0]
-        if state != self._last_bundle[0]:
-            values = self._find_inherited(named)
-            self._report(n for n, v in values.items() if v is not None)
-
-            packed = json.dumps(values, sort_keys=True)
-            self._last_bundle = state, {BUNDLE: packed} if values else {}
-        return self._last_bundle[1]
-
-    def _find_inherited(self, named: set[str]) -> dict[str, str | None]:
-        return {
-            name: None if _is_credential(name, value) else value
-            for name, value in os.environ.copy().items()
-            if name in named and name not in self._given
-            if _at_start().get(name) == value
-            if _may_travel(name, value) and not OF_LOGIN.fullmatch(name)
-        }
 
     def _report(self, passed: Iterable[str]) -> None:
         if names := self._take_unreported(passed):
@@ -184,26 +119,19 @@ def names_set_by(values: Iterable[str]) -> set[str]:
     return names
 
 
-def withheld_credentials(given: list[str]) -> dict[str, bytes]:
-    """Returns the inherited credentials that these -env values don't send.
+def withheld_values(names: list[str], given: list[str]) -> dict[str, bytes]:
+    """Returns the inherited values of names that these -env values don't send.
 
     It leaves out those that are too short to search for.
     """
     copied = names_set_by(word for word in given if "=" not in word)
     literals = {word.partition("=")[2] for word in given}
     return {
-        name: value.encode()
+        name: os.fsencode(value)
         for name, value in _at_start().items()
-        if name not in copied and value not in literals
-        if len(value) >= MIN_SEARCHED_LENGTH and _is_credential(name, value)
-        if _may_travel(name, value) and not OF_LOGIN.fullmatch(name)
+        if name in names and name not in copied and value not in literals
+        if len(value) >= MIN_SEARCHED_LENGTH
     }
-
-
-def _is_credential(name: str, value: str) -> bool:
-    if len(value) < MIN_GENERATED_KEY_LENGTH:
-        name = KEY_OF_DATA.sub("", name)
-    return bool(CREDENTIAL.search(name) or VALUE_WITH_CREDENTIAL.search(value))
 
 
 def _may_travel(name: str, value: str) -> bool:

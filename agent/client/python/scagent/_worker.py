@@ -35,7 +35,7 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _files, _inherited, _kept, _preamble, _script, _settings, _state
+from . import _files, _kept, _preamble, _script, _settings, _state
 from ._chunk_loop import SCALARS, Loop
 from ._chunk_variables import INDEX, TASK_ID
 from ._hostbound import explain_missing_memory
@@ -98,7 +98,6 @@ class Worker:
         self._inventory = Inventory(settings["expects_own_python"])
         _ResultPickler.is_detached = settings["detached"]
 
-        _inherited.install()
         if settings["argv"] is not None:
             sys.argv = settings["argv"]
 
@@ -126,7 +125,6 @@ class Worker:
                 if initializer:
                     call = _load_call(initializer)
                     _initialize(*call)
-            _inherited.check_reads()
         except BaseException as error:
             self._broken = error, call is not None
         relay.is_initializing = False
@@ -222,7 +220,6 @@ class Worker:
             _state.expire_globals()
 
         is_loaded = False
-        has_returned = False
         path = self._result_path()
         try:
             function, args, kwargs = _load_call(segments)
@@ -230,16 +227,11 @@ class Worker:
             self._check_replay()
 
             value = function(*args, **kwargs)
-            has_returned = True
             self._check_replay()  # the function may have imported more modules
-            _inherited.check_reads()
             return [RETURNED, _encode(value, path)]
         except _Unwritten:
             raise
         except BaseException as error:
-            # A call that caught the error may have stored a fallback value.
-            if not has_returned:
-                _inherited.forget_reads()
             return _fail(RAISED, error, is_loaded)
 
 

@@ -240,10 +240,10 @@ class VariablesTest(ProjectCase):
                 pool.submit(os.system, "echo is $A; echo $A >&2").result()
         """)
         self.assertEqual(output.count("variables to calls: A\n"), 1)
-        self.assertIn("hidden 2 None None None\n", output)
+        self.assertIn("hidden 2 None None 1\n", output)
         self.assertEqual(output.count("other"), 1, output)
 
-    def test_inherited_ones_travel_if_the_code_names_them(self) -> None:
+    def test_inherited_ones_travel(self) -> None:
         self.agent("n1", "-task-env", "OF_WORKER=theirs")
         names = "IN_MODULE IN_GLOBAL IN_ITEM IN_SHELL OF_WORKER SSH_TTY UNREAD"
         self.env.update(dict.fromkeys(names.split(), "ours"))
@@ -273,46 +273,36 @@ class VariablesTest(ProjectCase):
             with scagent.Executor(project=True) as pool:
                 print(*next(pool.detach(look, [Item()]).results()))
         """)
-        want = "ours ours ours ours theirs None None\n"
+        want = "ours ours ours ours theirs None ours\n"
         self.assertEqual(output.count(want), 3, output)
 
-    def test_reading_an_inherited_credential_is_an_error(self) -> None:
+    def test_inheritance_can_be_switched_off(self) -> None:
+        self.agent("n1")
+        self.env["OF_SHELL"] = "1"
+
+        output = self.output("""
+            os.environ["OF_SCRIPT"] = "1"
+            with scagent.Executor(project=True, inherit_env=False) as pool:
+                print(*pool.map(os.getenv, ["OF_SHELL", "OF_SCRIPT"]))
+        """)
+        self.assertIn("None 1\n", output)
+
+    def test_credential_stays_here_and_is_named(self) -> None:
         self.agent("n1")
         self.env.update(API_KEY="sesame", STORE="db://ann:sesame@host/x")
+        self.write("p/model.py", "import os; KEY = os.getenv('API_KEY')")
 
         output = self.output("""
-            def read(): return os.getenv("API_KEY", "none")
-            def test(): return "STORE" in os.environ
-            def ignore():
-                try: return read()
-                except Exception: return "none"
-            def search(): assert "sesame" not in str(os.environ)
+            import model
+            def read(): return model.KEY, "sesame" in str(os.environ)
 
-            with scagent.Executor(1, project=True) as pool:
-                for f in read, test, search, ignore:
-                    error = pool.submit(f).exception()
-                    print(str(error).split()[0] if error else "fine")
-
-            with scagent.Executor(project=True, env=["API_KEY"]) as pool:
-                print(pool.submit(read).result())
-        """)
-        want = ["API_KEY", "STORE", "fine", "API_KEY", "sesame"]
-        self.assertEqual(output.split(), want)
-
-    def test_module_can_be_imported_without_its_credential(self) -> None:
-        self.agent("n1")
-        self.env["API_KEY"] = "sesame"
-        self.write("p/model.py", "import os; KEY = os.environ['API_KEY']")
-
-        output = self.output("""
-            def read(): import model; return [model.KEY]
-            for env in {}, {"API_KEY": ""}:
+            for env in [], [], ["API_KEY"]:
                 with scagent.Executor(1, project=True, env=env) as pool:
-                    future = pool.submit(read)
-                    print(future.exception() or future.result())
+                    print(*pool.submit(read).result())
         """)
-        self.assertIn('pass env=["API_KEY"].', output)
-        self.assertIn("""pass env={"API_KEY": ""}.\n['']\n""", output)
+        self.assertEqual(output.count("None False\n"), 2, output)
+        self.assertIn("sesame True\n", output)
+        self.assertEqual(output.count("inherit API_KEY, STORE"), 1, output)
 
     def test_without_a_project_a_named_one_gets_a_warning(self) -> None:
         self.write("p/model.py", "import os; SCALE = os.getenv('SCALE')")

@@ -1,6 +1,5 @@
 """Tests which variables the flags of an executor set."""
 
-import json
 import os
 import tempfile
 import unittest
@@ -19,21 +18,6 @@ class NamesTest(unittest.TestCase):
 
 
 class ForwardingTest(unittest.TestCase):
-    def test_key_of_data_is_no_credential(self) -> None:
-        data = "SORT_KEY KEY_COLUMN PRIMARY_KEY TABLE_PARTITION_KEY".split()
-        keys = "API_KEY OPENAI_KEY STRIPE_KEY LICENSE_KEY KEY".split()
-        keys += "DEPLOY_SSH_KEY", "RESORT_KEY", "SECRET_SORT_KEY"
-        values = dict.fromkeys(data + keys, "id")
-        values["COSMOS_PRIMARY_KEY"] = "0f" * 16
-
-        start = mock.patch("scagent._variables._at_start", lambda: values)
-        with start, mock.patch.dict(os.environ, values):
-            with self.assertLogs("scagent"):
-                [bundle] = Variables((), {}).bundle({*values}).values()
-
-        want = {**dict.fromkeys(values), **dict.fromkeys(data, "id")}
-        self.assertEqual(json.loads(bundle), want)
-
     def test_cache_in_temporary_directory_stays_here(self) -> None:
         temporary = os.path.join(tempfile.gettempdir(), "cache_1000")
         values = {

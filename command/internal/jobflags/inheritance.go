@@ -1,0 +1,43 @@
+package jobflags
+
+import (
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/inherit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
+)
+
+// InheritVariables gives t the user's environment variables, if the job has a project. By default it
+// does so only if the pool has a secret, because others could read the values in an open pool.
+func (o *Job) InheritVariables(e *cmdutil.Env, t *tasks.Task, isSecured bool) {
+	isWanted := isSecured || o.Local.Private
+	if o.Flags.IsSet("inherit-env") {
+		isWanted = o.inheritsEnv
+	}
+	if !isWanted || o.located == nil {
+		return
+	}
+
+	isGiven := func(name string) bool {
+		_, isPlain := t.Env[name]
+		_, isSecret := t.SecretEnv[name]
+		return isPlain || isSecret
+	}
+	inherited.Set(t, o.shell(e).Variables(isGiven))
+}
+
+// Credentials lists the user's variables that may contain a credential, if the job has a project.
+func (o *Job) Credentials(e *cmdutil.Env) []string {
+	if o.located == nil {
+		return nil
+	}
+	return o.shell(e).Credentials()
+}
+
+func (o *Job) shell(e *cmdutil.Env) *inherit.Shell {
+	var entries []string
+	if e.Environ != nil {
+		entries = e.Environ()
+	}
+	return inherit.NewShell(entries, o.located.Paths())
+}
