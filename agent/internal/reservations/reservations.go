@@ -4,6 +4,7 @@ package reservations
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -62,7 +63,10 @@ func (s *Service) Of(ctx context.Context, id string) ([]tasks.ResourceUse, error
 
 	var uses []tasks.ResourceUse
 	call := membercall.Call{Method: http.MethodGet, Node: m.ID, Path: Path, MaxAnswerBytes: maxAnswerBytes}
-	if err := call.Do(ctx, s.Conns.Client, &uses); err != nil {
+	switch err := call.Do(ctx, s.Conns.Client, &uses); {
+	case errors.As(err, new(*membercall.StatusError)):
+		return nil, &api.Error{Code: api.CodeNotFound, Status: http.StatusNotFound, Message: fmt.Sprintf("%s doesn't list its reservations: %v", m.Name, err)}
+	case err != nil:
 		return nil, &api.Error{Code: api.CodeTimeout, Status: http.StatusGatewayTimeout, Message: fmt.Sprintf("can't ask %s: %v", m.Name, err)}
 	}
 	return uses, nil

@@ -46,6 +46,7 @@ func TestCompiledKernelsOutlastATask(t *testing.T) {
 			{"own place", func(a *tasks.Attempt) { a.Task.Env = map[string]string{"TRITON_HOME": "/x", "CUDA_CACHE_PATH": "own"} }, "2"},
 			{"first task with a GPU and no project", withGPU, "0"},
 			{"second such task", withGPU, "4"},
+			{"another GPU", func(a *tasks.Attempt) { withGPU(a); a.GPUs = []int{1} }, "0"},
 			{"another owner", func(a *tasks.Attempt) { withGPU(a); a.Task.Owner = "bob" }, "0"},
 			{"neither", func(a *tasks.Attempt) { a.Task.Project = nil }, "0"},
 		} {
@@ -56,4 +57,11 @@ func TestCompiledKernelsOutlastATask(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestKernelsOfASetupStayInUse(t *testing.T) {
+	for _, mounts := range []bool{false, true} {
+		w := newProjectWorker(t, workerKind{mounts: mounts, setup: "mkdir -p ~/.triton/cache && echo warm >~/.triton/cache/k"})
+		w.want(`cat ${TRITON_CACHE_DIR:-~/.triton/cache}/k`, "warm")
+	}
 }

@@ -256,7 +256,7 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 	}
 
 	box := &sandbox.Box{Dir: e.task()}
-	view := workdir.View{Shown: e.task(), Sub: r.source.Sub, Merged: box.Merged, InputList: e.inputList(), Unmount: box.Close}
+	view := workdir.View{Shown: e.task(), Sub: r.source.Sub, Merged: box.Merged, InputList: e.inputList(), Unmount: box.Close, Lower: layers}
 	if r.image != nil {
 		view.Shown = sandbox.TaskDir
 	}

@@ -2,8 +2,10 @@ package workdir
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -22,28 +24,36 @@ const kernelsLabel = "compiled GPU kernels"
 type kernelCache struct {
 	variable string
 	name     string   // its name in the cache entry
-	inHome   bool     // by default it is in HOME
+	inHome   string   // its default place in HOME; empty if that is in TMPDIR
 	movedBy  []string // other variables with which a user chooses its place
 }
 
 var kernelCaches = []kernelCache{
 	{variable: "TORCHINDUCTOR_CACHE_DIR", name: "torchinductor"},
-	{variable: "TRITON_CACHE_DIR", name: "triton", inHome: true, movedBy: []string{"TRITON_HOME"}},
-	{variable: "CUPY_CACHE_DIR", name: "cupy", inHome: true},
-	{variable: "CUDA_CACHE_PATH", name: "cuda", inHome: true},
+	{variable: "TRITON_CACHE_DIR", name: "triton", inHome: ".triton/cache", movedBy: []string{"TRITON_HOME"}},
+	{variable: "CUPY_CACHE_DIR", name: "cupy", inHome: ".cupy/kernel_cache"},
+	{variable: "CUDA_CACHE_PATH", name: "cuda", inHome: ".nv/ComputeCache"},
 }
 
-// isPlaced reports whether the task or its worker has chosen the cache's place.
-func (c kernelCache) isPlaced(t *tasks.Task, ofWorker map[string]string) bool {
-	isSet := func(name string) bool { return HasVariable(t.Env, name) || HasVariable(ofWorker, name) }
-	if c.inHome && (t.HostHome || isSet("HOME")) {
+// hasOwnPlace reports whether the task, its setup or its worker has chosen the place of a cache.
+func (d *Dir) hasOwnPlace(c kernelCache, t *tasks.Task) bool {
+	isSet := func(name string) bool { return HasVariable(t.Env, name) || HasVariable(d.cfg.Env, name) }
+	if c.inHome != "" && (t.HostHome || isSet("HOME") || d.isPrepared(c.inHome)) {
 		return true
 	}
 	return isSet(c.variable) || slices.ContainsFunc(c.movedBy, isSet)
 }
 
+// isPrepared reports whether a setup has created a name in HOME.
+func (d *Dir) isPrepared(name string) bool {
+	return d.view != nil && slices.ContainsFunc(slices.Concat(d.view.Below, d.view.Lower), func(dir string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err == nil
+	})
+}
+
 // keepKernels lets the kernels that a task compiles outlast it. A project has its own, and an
-// owner's other tasks that reserve a GPU share one entry. The caller must call release after the
+// owner's other tasks have an entry for each GPU. The caller must call release after the
 // task's programs have ended.
 func (d *Dir) keepKernels(ctx context.Context, a *tasks.Attempt, s *process.Spec) (release func()) {
 	dir, release := d.holdKernels(ctx, a)
@@ -64,7 +74,7 @@ func (d *Dir) keepKernels(ctx context.Context, a *tasks.Attempt, s *process.Spec
 	}
 
 	for _, c := range kernelCaches {
-		if !c.isPlaced(a.Task, d.cfg.Env) {
+		if !d.hasOwnPlace(c, a.Task) {
 			s.Env = append(s.Env, c.variable+"="+path.Join(dir, c.name))
 		}
 	}
@@ -84,7 +94,8 @@ func (d *Dir) holdKernels(ctx context.Context, a *tasks.Attempt) (dir string, re
 		return "", nothing
 	}
 
-	key := d.cfg.keyOfOwner(a, "kernels", identifyAcrossProjects)
+	// An entry can't be evicted while any task holds it, so tasks that run side by side don't share one.
+	key := d.cfg.keyOfOwner(a, fmt.Sprint("kernels ", a.GPUs[0]), identifyAcrossProjects)
 	hold, err := acquireEmpty(ctx, d.cfg.HomeCaches.dirs, key, labelOfCaches(a.Task, kernelsLabel))
 	if err != nil {
 		return "", nothing // a task works without caches too

@@ -73,6 +73,8 @@ type View struct {
 	Merged func() string
 	// Unmount is called before the directory is removed. It is set together with Merged.
 	Unmount func()
+	// Lower lists the lower directories of that overlay.
+	Lower []string
 
 	// Keep leaves the directory in place after the attempt, so that other views can list it in
 	// Below.
