@@ -48,6 +48,8 @@ func debian() fstest.MapFS {
 	return fstest.MapFS{
 		"proc/driver/nvidia/version":            {Data: []byte("NVRM version: NVIDIA UNIX x86_64 Kernel Module  535.1  Tue Mar  5 22:20:52 UTC 2024\n")},
 		"proc/driver/nvidia/gpus/0/information": {Data: []byte("GPU UUID: \t GPU-aa\nDevice Minor: \t 3\n")},
+		"dev/nvidiactl":                         {},
+		"dev/nvidia-uvm":                        {},
 		"dev/nvidia3":                           {},
 		"bin/nvidia-smi":                        {Mode: 0o755},
 

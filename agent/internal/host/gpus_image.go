@@ -2,8 +2,10 @@ package host
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path"
+	"path/filepath"
 
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
@@ -21,6 +23,10 @@ func gpuForImage(cfg *Config, gpus *facts.GPUs, numbers []int) (*sandbox.GPU, er
 	gpu := &sandbox.GPU{}
 	user := rootfs.Owner(cfg.User)
 	for _, device := range devices {
+		if _, err := os.Stat(filepath.Join(Root, device)); err != nil {
+			return nil, fmt.Errorf("this worker lacks /%s; hint: run as root there: nvidia-modprobe -u -c=0", device)
+		}
+
 		// Tasks that otherwise run as root run as nobody in an image, which Working hasn't checked.
 		if user != cfg.User && isDenied(user, device) {
 			return nil, fmt.Errorf("tasks in images run as %s, who may not open /%s; hint: start the agent with -run-as and a user who may", user.Name, device)
