@@ -33,6 +33,7 @@ func (a *Agent) publicServer() *http.Server {
 	// Files, documents and events.
 	s.Handle(content.Path, reach.Members, a.transfers.counted(a.contents))
 	s.Handle("POST "+content.PinsPath, reach.Submitters, a.contents.ServePins)
+	s.Handle(content.OffersPath+"{name}", reach.Submitters, a.contents.ServeOffer)
 	s.Handle("GET "+doctor.NodePath, reach.Members, a.copies.serveProcess)
 	s.Handle("POST "+reach.ProbePath, reach.Members, a.conns.ServeProbe)
 	s.Handle("/scagent/v1/document/", reach.Members, a.pool.DocumentHandler().ServeHTTP)

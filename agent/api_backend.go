@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/stream"
 )
 
 // backend is the agent as the HTTP server and the job service see it. Methods that only they need
@@ -57,4 +58,12 @@ func (a *Agent) apiOptions() server.Options {
 		Metrics:      metricsHandler(&a.parts, a.Ready),
 		ResolveImage: a.cfg.ResolveImage,
 	}
+}
+
+// Streams serves /v1/streams/{name}/progress.
+func (b backend) Streams() (*stream.Store, error) {
+	if err := b.maySubmit(); err != nil {
+		return nil, err
+	}
+	return b.contents.Streams, nil
 }

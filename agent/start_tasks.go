@@ -134,6 +134,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Budget:    a.budget,
 		Fallbacks: a.contents.Fallbacks,
 
+		Submitters:   a.contents,
 		OpenSnapshot: func(master, listing string) lazyfs.Source { return a.contents.OpenSnapshot(master, listing) },
 	}
 }
@@ -262,6 +263,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
 	mc.Hints = &a.contents.Hints
+	mc.HasBeenRead = func(offer string) bool { return a.contents.Streams.ProgressOf(offer).ReadBytes > 0 }
 	mc.FetchVersion = a.contents.FetchVersion
 	mc.Changed = a.publishTask
 

@@ -144,6 +144,10 @@ type Cause struct {
 	// inherit, such as credentials, separated by spaces. Outcome.Text doesn't mention them.
 	MissingVariables string `json:"missing_variables,omitempty"`
 
+	// ReadOfferedInput says that the task has read standard input that its submitter had only offered.
+	// That input isn't stored, so the job can't be retried.
+	ReadOfferedInput bool `json:"read_offered_input,omitempty"`
+
 	// Blob is used only by the master. It is the hash of the missing input for CauseTempLost and
 	// CauseTempUnreachable. Clients don't get it, because a hash gives access to the content.
 	Blob string `json:"-"`

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
@@ -146,7 +147,7 @@ func (r *Run) needOfClientLocked() string {
 		switch what, _ := wire.DecodeTask(t.Spec); { // an ended task has no spec
 		case what.Terminal != nil:
 			return "it uses the terminal of the command that submitted it"
-		case what.StdinStream != "":
+		case what.StdinStream != "", r.m.cfg.HasBeenRead != nil && r.m.cfg.HasBeenRead(programs.OfferedInput(&what)):
 			return "it reads standard input from the command that submitted it"
 		}
 	}

@@ -36,6 +36,10 @@ type Config struct {
 	// Hints records which workers have which contents. Default: a private table.
 	Hints *holdings.Table
 
+	// HasBeenRead reports whether a task has read from the offered standard input with this name. Its
+	// job then depends on its client. It may be nil.
+	HasBeenRead func(offer string) bool
+
 	// Failed reports whether the pool still lists a worker as failed. While it does, submissions
 	// that would have targeted the worker report it as missing. It must not block. Default: it
 	// returns true.

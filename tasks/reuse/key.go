@@ -61,7 +61,7 @@ func SumOfFiles(files []tasks.Input) digest.Sum {
 func sorted(texts []string) []string { return slices.Sorted(slices.Values(texts)) }
 
 var incidentalNotes = []taskmeta.Key{
-	taskmeta.Sent, taskmeta.GitRefs, taskmeta.UnsentStdin, taskmeta.Inherited,
+	taskmeta.Sent, taskmeta.GitRefs, taskmeta.UnsentStdin, taskmeta.OfferedStdin, taskmeta.Inherited,
 	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
 	taskmeta.Programs, taskmeta.ReportBuilds, taskmeta.NeedsUnix, taskmeta.BashSyntax,
 	taskmeta.OutsideArguments, taskmeta.OutsideDependencies, taskmeta.Activated, taskmeta.BuiltOnWorker,

@@ -29,6 +29,7 @@ func laterTexts(c *tasks.Cause, flags *string) []*string {
 const (
 	causeJoinedOutput       = 1 << 0
 	causeProjectPathExposed = 1 << 1
+	causeReadOfferedInput   = 1 << 2
 )
 
 // flagsOf encodes boolean fields of c as a text of one byte, or as "" if none is set.
@@ -39,6 +40,9 @@ func flagsOf(c *tasks.Cause) string {
 	}
 	if c.ProjectPathExposed {
 		bits |= causeProjectPathExposed
+	}
+	if c.ReadOfferedInput {
+		bits |= causeReadOfferedInput
 	}
 
 	if bits == 0 {
@@ -113,6 +117,7 @@ func (l *Link) handleCause(b []byte) bool {
 	if flags != "" {
 		l.cause.facts.JoinedOutput = flags[0]&causeJoinedOutput != 0
 		l.cause.facts.ProjectPathExposed = flags[0]&causeProjectPathExposed != 0
+		l.cause.facts.ReadOfferedInput = flags[0]&causeReadOfferedInput != 0
 	}
 	return !d.bad
 }

@@ -92,6 +92,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	routes := 0
 	paths := map[string]string{
 		"session.Path":         "/scagent/v1/session",
+		"content.OffersPath":   "/scagent/v1/offered/",
 		"content.PinsPath":     "/scagent/v1/pins",
 		"invite.EnvelopesPath": invite.EnvelopesPath,
 		"pooljobs.Path":        "/scagent/v1/open-jobs",

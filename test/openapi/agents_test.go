@@ -289,6 +289,7 @@ func (r *tour) files() {
 	r.ok("GET /v1/runs/"+prepared+"/report", "")
 
 	r.ok("PUT /v1/streams/"+strings.Repeat("a", 64), "input")
+	r.ok("GET /v1/streams/"+strings.Repeat("a", 64)+"/progress", "")
 
 	layer := ask[api.Blob](r, "PUT /v1/layers", "layer").Blob
 	r.ok("POST /v1/layers/"+layer, "")

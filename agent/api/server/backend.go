@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/stream"
 )
 
 // Backend is the agent behind the API.
@@ -43,6 +44,8 @@ type Backend interface {
 	Layers() *blob.Store
 	// PutStream copies r to the standard input of the tasks that read the named stream.
 	PutStream(ctx context.Context, name string, r io.Reader) error
+	// Streams returns the store of those streams.
+	Streams() (*stream.Store, error)
 	// ServeSession serves an exec or forward request, and returns when the session ends. If it
 	// returns an error, it has written nothing.
 	ServeSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error

@@ -109,6 +109,7 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/tasks/{id}/exec", h.withID(h.exec), nil},
 		{"POST", "/v1/tasks/{id}/forward", h.withID(h.forward), nil},
 		{"PUT", "/v1/streams/{name}", h.putStream, nil},
+		{"GET", "/v1/streams/{name}/progress", h.streamProgress, []string{"follow"}},
 		{"GET", "/v1/blobs/{hash}", h.getBlob, nil},
 		{"HEAD", "/v1/blobs/{hash}", h.getBlob, nil},
 		{"POST", "/v1/blobs/{hash}", h.putBlobAgain, nil},

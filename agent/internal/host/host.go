@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
+	"github.com/scagent/scagent/tasks/exec/offered"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/policy"
@@ -38,6 +39,9 @@ type Config struct {
 
 	// OpenSnapshot is passed on as rootfs.Config.OpenSnapshot.
 	OpenSnapshot func(master, listing string) lazyfs.Source
+
+	// Submitters is passed on as workdir.Config.Submitters.
+	Submitters offered.Submitters
 
 	Logger    *slog.Logger
 	Fallbacks *fallback.Log

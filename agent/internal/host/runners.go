@@ -119,6 +119,7 @@ func workConfig(cfg *Config, s *supervisor.Supervisor) workdir.Config {
 			Output:    limits.OutputBytes,
 		},
 		AllowsVariable: cfg.Policy.AllowsVariable,
+		Submitters:     cfg.Submitters,
 
 		Spares:   workdir.NewSpares(root, cfg.User),
 		Layouts:  workdir.NewLayouts(root, cfg.User, cfg.Budget),

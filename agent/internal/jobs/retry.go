@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -227,7 +228,7 @@ func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (
 	if err := svc.changeSubmission(ctx, &s, c); err != nil {
 		return s, err
 	}
-	if s.Task.StdinStream != "" {
+	if s.Task.StdinStream != "" || svc.hasReadOfferedInput(id, &s.Task) {
 		return s, &api.Error{Code: api.CodeNotRepeatable, Message: "can't retry a job whose standard input wasn't saved; hint: submit it again", Status: http.StatusConflict}
 	}
 
@@ -235,6 +236,17 @@ func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (
 		s.WaitAtMost = retryWait(s.Target)
 	}
 	return s, nil
+}
+
+// hasReadOfferedInput reports whether t, the task of a job, has read standard input that its submitter
+// had only offered.
+func (svc *Service) hasReadOfferedInput(id tasks.ID, t *tasks.Task) bool {
+	if programs.OfferedInput(t) == "" {
+		return false
+	}
+
+	run, err := svc.runOf(id)
+	return err == nil && slices.ContainsFunc(run.Tasks(), func(r tasks.Result) bool { return r.Cause.OrZero().ReadOfferedInput })
 }
 
 // retryWait returns how long a retry waits for its workers before it is rejected. The job's own

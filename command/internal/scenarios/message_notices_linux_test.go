@@ -37,7 +37,7 @@ var advisoryFields = map[string]bool{
 var factualFields = []string{
 	"Code", "Program", "Image", "WithoutEntrypoint", "FilesDroppedOn", "Blob",
 	"KeptSeconds", "NotKept", "NoMemoryLimit",
-	"NotReused", "FilesAtSubmitter", "Builds",
+	"NotReused", "FilesAtSubmitter", "Builds", "ReadOfferedInput",
 	"FailedOn", "FailedOtherwiseOn", "PrepareError",
 	"JoinedOutput", "ProjectPathReason", "ProjectPathFile", "ProjectPathExposed", // details of advisory fields
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/command/internal/submit/internal/offer"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -21,8 +22,9 @@ type Options struct {
 	task  string
 	stdin bool
 
-	leavesInputUnsent bool // there may be standard input that the task doesn't get
-	skipsTokenHosts   bool // only a file on standard input keeps the job off hosts with a worker token
+	leavesInputUnsent bool         // there may be standard input that the task doesn't get
+	offer             *offer.Offer // that input, if the task may still get it
+	skipsTokenHosts   bool         // only a file on standard input keeps the job off hosts with a worker token
 	hasWarnedOfInput  bool
 
 	tty      bool
@@ -69,7 +71,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	var inputs, setupInputs []string // parsed last, because they may refer to jobs in a later -after
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
-	f.Bool(&o.stdin, "stdin", "stream your standard input to the task; a file of up to 16 MiB is sent even without this")
+	f.Bool(&o.stdin, "stdin", "stream all of your standard input to the task. Without this, only a file of up to 16 MiB is always sent, and other input only when a single task in the foreground reads it")
 	f.Bool(&o.tty, "tty", "give the task a terminal, for a shell, an editor or a debugger; every key goes to the task, including Ctrl-C. Ignored if your standard input or output is not a terminal, or scagent runs in the background")
 
 	f.StartGroup("Limits, retries and detaching")

@@ -146,6 +146,10 @@ func (f *follower) printClosingLine() {
 func (f *follower) events(stream *client.Stream) *jobstream.Events {
 	run := stream.Submitted().Run
 	events := follow.Resumed(f.Env, stream, run, func(ctx context.Context, id tasks.ID) (*client.Stream, error) {
+		if f.o.offer.HasBeenRead() {
+			return nil, f.stopWithoutInput(ctx, run)
+		}
+
 		f.hasRejoined = true
 		return f.Client.FollowRun(ctx, id)
 	})
@@ -154,6 +158,15 @@ func (f *follower) events(stream *client.Stream) *jobstream.Events {
 
 	events.Resumer = f.newResumer()
 	return events
+}
+
+// stopWithoutInput cancels a job whose agent has lost the input that its task had begun to read. It
+// returns the error for the user, or why the agent can't be asked yet.
+func (f *follower) stopWithoutInput(ctx context.Context, run tasks.ID) error {
+	if _, err := f.Client.Cancel(ctx, run, tasks.StopCancel); err != nil {
+		return err
+	}
+	return errors.New("the agent has restarted, and lost the standard input that the task was reading; hint: run the command again")
 }
 
 // newResumer returns a Resumer that waits for the agent to restart, or nil if the job wouldn't

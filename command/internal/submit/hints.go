@@ -33,7 +33,7 @@ func sayEarlyHint(s *sender.Sender, o *Options) {
 // sayHint prints a hint if a task failed because a local file wasn't uploaded, or a glob wasn't
 // expanded.
 func (f *follower) sayHint(e *api.StreamEvent) {
-	if f.o.leavesInputUnsent && f.Hint.CouldNotRead(e) {
+	if f.o.leavesInputUnsent && !f.o.offer.WasTaken() && f.Hint.CouldNotRead(e) {
 		f.Out.Flush() // the task's own message comes first
 		f.o.warnOfUnsentInput(f.Env)
 	}

@@ -12,12 +12,14 @@ import (
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/command/internal/submit/internal/offer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
 )
 
 // Without -stdin, a task must never mistake the user's input for an empty one. A small file is sent
-// anyway. A pipe is never read, because a loop around this command may own it, so the task gets an
+// anyway. Other input can't simply be read, because a loop around this command may own it. A single
+// task in the foreground is offered that input, and gets it when it reads. Any other task gets an
 // error if it reads.
 
 // maxUnaskedInputBytes is the size of the largest file on standard input that is sent without -stdin.
@@ -79,6 +81,27 @@ func (o *Options) keepInputOffTokenHosts(ctx context.Context, s *sender.Sender, 
 	b.Task.Stdin = nil
 	o.leavesInputUnsent = true
 	programs.MarkUnsentInput(&b.Task)
+}
+
+// offerInput lets t read the input that isn't sent, if it is the only task of a job that this command follows.
+func (o *Options) offerInput(ctx context.Context, s *sender.Sender, t *tasks.Task, target tasks.Target) {
+	stdin, isFile := s.Env.Stdin.(*os.File)
+	isFollowed := !o.Detach && o.reuser == nil
+	if !o.leavesInputUnsent || !isFile || !isFollowed || target.Several() {
+		return
+	}
+
+	if o.offer = offer.Begin(ctx, s.Client, stdin); o.offer != nil {
+		programs.OfferInput(t, o.offer.Name)
+	}
+}
+
+// endOffer ends the offer of standard input. If a task has had it, there is nothing to warn of.
+func (o *Options) endOffer() {
+	if o.offer.End() {
+		o.leavesInputUnsent = false
+	}
+	o.offer = nil
 }
 
 // noteSkippedTokenHosts explains why other workers weren't tried, if a task failed for something

@@ -92,11 +92,14 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 			jobflags.Warner(e)(hint)
 		}
 
-		// If standard input has no data yet, check again at the end, because a pipe may fill while
-		// the task runs.
-		if isSaid := o.noteUnsentInput(e); !isSaid {
+		// Check standard input at the end too, because a pipe may fill while the task runs, and a worker
+		// may not get what is offered.
+		o.offerInput(ctx, s, t, req.Target)
+		if isSaid := o.offer == nil && o.noteUnsentInput(e); !isSaid {
 			defer o.noteUnsentInput(e)
 		}
+		defer o.endOffer()
+
 		return sendRequest(ctx, s, o, req, tty)
 	})
 }

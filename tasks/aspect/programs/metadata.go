@@ -60,5 +60,17 @@ func ToIdentify(t *tasks.Task) []string {
 // it then fails, instead of giving an empty input. It does not change other copies of t.
 func MarkUnsentInput(t *tasks.Task) { t.Notes = t.Notes.With(taskmeta.UnsentStdin, "1") }
 
+// OfferInput names the stream from which t, which has unsent input, may get that input after all. The
+// stream is on the task's master, and lasts only as long as the command that has submitted the task.
+func OfferInput(t *tasks.Task, stream string) { t.Notes = t.Notes.With(taskmeta.OfferedStdin, stream) }
+
+// OfferedInput returns the name that was passed to OfferInput, or "".
+func OfferedInput(t *tasks.Task) string {
+	if name := t.Notes[taskmeta.OfferedStdin]; tasks.IsHash(name) {
+		return name
+	}
+	return ""
+}
+
 // HasUnsentInput reports whether MarkUnsentInput was called.
 func HasUnsentInput(t *tasks.Task) bool { return t.Notes[taskmeta.UnsentStdin] != "" }

@@ -40,6 +40,11 @@ type boxedError struct {
 	Cause *tasks.Cause
 }
 
+func isPipe(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0
+}
+
 // startBoxed starts the program in Spec.Box.
 //
 // A helper process makes the mounts (package sandbox), and then searches the PATH and sets the
@@ -49,7 +54,7 @@ type boxedError struct {
 func (p *proc) startBoxed(ctx context.Context) error {
 	// In an image, pass a file on stdin through a pipe. Otherwise the program could reopen the
 	// host's file through /proc/self/fd, even for writing.
-	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil && file.Name() != os.DevNull {
+	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil && file.Name() != os.DevNull && !isPipe(file) {
 		piped := *p.s
 		piped.Stdin = struct{ io.Reader }{file}
 		p.s = &piped

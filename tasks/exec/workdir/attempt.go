@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/exec/offered"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
@@ -52,6 +53,8 @@ type Config struct {
 	AllowsVariable func(name string) bool
 	// Image describes the image in which the attempts run. It is nil if they run on the host.
 	Image Image
+	// Submitters supplies offered standard input. If it is nil, tasks can't read such input.
+	Submitters offered.Submitters
 	// Environments runs the attempts that have a Setup or an Image. If it is nil, such attempts are
 	// refused.
 	Environments Environments
@@ -192,7 +195,12 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	}
 
 	return d.RunAndExplain(ctx, a, s, func() tasks.Outcome {
-		out := d.runWithCacheDirs(ctx, a, func() tasks.Outcome { return do(d, s) })
+		out := d.runWithCacheDirs(ctx, a, func() tasks.Outcome {
+			finishInput := d.takeOfferedInput(ctx, a, s)
+			out := do(d, s)
+			finishInput(&out)
+			return out
+		})
 		if err := in.broken(); err != nil && out.Code == tasks.OK {
 			out.Code = tasks.Failed
 			out.Text = err.Error()

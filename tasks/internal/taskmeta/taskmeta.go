@@ -17,6 +17,7 @@ const (
 	Sent           Key = "scagent-sent"             // when and where the inputs were read, as a tasks.Sent in JSON
 	GitRefs        Key = "scagent-git-refs"         // a digest of the refs in the task's repository
 	UnsentStdin    Key = "scagent-unsent-stdin"     // see programs.MarkUnsentInput
+	OfferedStdin   Key = "scagent-offered-stdin"    // see programs.OfferInput
 	SingleUseStdin Key = "scagent-single-use-stdin" // no other task has the same standard input, so it isn't cached
 )
 

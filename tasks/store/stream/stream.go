@@ -47,6 +47,9 @@ type stream struct {
 	ended   bool       // nothing more is written
 	err     error      // why the writer did not finish
 	tasks   int        // the number of holds by tasks that may read the stream
+
+	isOffer  bool // see offer.go
+	progress Progress
 }
 
 // Open returns a Store that keeps its files in dir, and removes whatever is there. The directory is
@@ -141,11 +144,12 @@ func (s *Store) Release(name string) {
 	}
 }
 
-// Has reports whether there is a stream of that name.
+// Has reports whether there is a stream of that name, other than an offer.
 func (s *Store) Has(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.streams[name] != nil
+	st := s.streams[name]
+	return st != nil && !st.isOffer
 }
 
 // begin returns a stream with a new file, for its only writer.

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/leftover"
+	"github.com/scagent/scagent/tasks/store/stream"
 )
 
 // This file has the methods with which a Backend acts as a lone agent without further services. To
@@ -39,6 +40,9 @@ func (*Backend) FollowFigures() (stop func()) { return func() {} }
 
 // Owners returns nil.
 func (*Backend) Owners() *server.Owners { return nil }
+
+// Streams fails.
+func (*Backend) Streams() (*stream.Store, error) { return nil, errNotServed }
 
 // Layers returns nil.
 func (*Backend) Layers() *blob.Store { return nil }

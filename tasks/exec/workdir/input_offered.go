@@ -1,0 +1,48 @@
+package workdir
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
+	"github.com/scagent/scagent/tasks/exec/offered"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// takeOfferedInput gives s the standard input that the task's submitter offers. If it offers none to
+// this worker, s keeps its unreadable input. The caller must call finish after the program.
+func (d *Dir) takeOfferedInput(ctx context.Context, a *tasks.Attempt, s *process.Spec) (finish func(*tasks.Outcome)) {
+	name := programs.OfferedInput(a.Task)
+	if name == "" || d.cfg.Submitters == nil {
+		return func(*tasks.Outcome) {}
+	}
+
+	in, err := offered.Open(ctx, d.cfg.Submitters, a.CallerID, name)
+	if err != nil {
+		if a.Logger != nil {
+			a.Logger.Debug("worker: the task gets no standard input", "task", a.ID, "err", err)
+		}
+		return func(*tasks.Outcome) {}
+	}
+
+	if u := d.cfg.User; u != nil {
+		in.Pipe.Chown(int(u.UID), int(u.GID)) // for /dev/stdin; if this fails, the descriptor itself still works
+	}
+	s.Stdin = in.Pipe
+
+	return func(out *tasks.Outcome) {
+		hasRead, err := in.Close()
+		if err != nil && (out.Code == tasks.OK || out.Code == tasks.Exit) {
+			out.Code = tasks.Failed
+			out.Fault = tasks.FaultFinal // another attempt would find no input
+			out.Text = fmt.Sprintf("standard input was interrupted: %v", err)
+		}
+
+		if hasRead {
+			cause := out.Cause.OrZero()
+			cause.ReadOfferedInput = true
+			out.Cause = &cause
+		}
+	}
+}
