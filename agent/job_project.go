@@ -31,7 +31,7 @@ func (s *jobSender) addProject(p *Project, shared *taskbuild.Shared) (err error)
 	}
 
 	shared.Task.Project = s.project
-	shared.Project = &taskbuild.Project{MaxBytes: p.MaxBytes, KeepsChanges: true}
+	shared.Project = &taskbuild.Project{MaxBytes: p.MaxBytes, KeepsChanges: true, LeavesRestToWorker: p.Root == "."}
 	return nil
 }
 

@@ -60,7 +60,7 @@ type Project struct {
 	// directory.
 	Dir string
 	// Root, if set, is a parent of Dir to upload instead, like the flag -project-root. The tasks
-	// still start in Dir.
+	// still start in Dir. "." also says that the files around the project are the worker's own.
 	Root string
 	// MaxBytes limits the size of the project. If it is set, it also limits the size of each task's
 	// changes. Default: 2 GiB.

@@ -64,7 +64,8 @@ var incidentalNotes = []taskmeta.Key{
 	taskmeta.Sent, taskmeta.GitRefs, taskmeta.UnsentStdin, taskmeta.OfferedStdin, taskmeta.Inherited,
 	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
 	taskmeta.Programs, taskmeta.ReportBuilds, taskmeta.NeedsUnix, taskmeta.BashSyntax,
-	taskmeta.OutsideArguments, taskmeta.OutsideDependencies, taskmeta.Activated, taskmeta.BuiltOnWorker,
+	taskmeta.OutsideArguments, taskmeta.OutsideDependencies, taskmeta.WorkTree, taskmeta.OutsideIsWorkers,
+	taskmeta.Activated, taskmeta.BuiltOnWorker,
 }
 
 // withoutIncidentals returns t without the fields that only affect how it is named, scheduled or

@@ -59,9 +59,6 @@ func OfCommand(t *tasks.Task) []outside.File {
 		return nil
 	}
 
-	words := slices.Concat(append(shell.Commands(t.Shell), t.Argv)...)
-	hasParent := slices.Contains(words, "..")
-
 	candidates := shell.Paths(t.Shell)
 	for _, word := range t.Argv {
 		candidates = append(append(candidates, shell.Path{Name: word}), shell.Paths(word)...)
@@ -77,7 +74,7 @@ func OfCommand(t *tasks.Task) []outside.File {
 			if len(name) > 2 && name[0] == '-' { // as in -I../include
 				name = name[2:]
 			}
-			if name != ".." || hasParent { // in code, two dots are usually a range
+			if name != ".." { // two dots may be a range, or mean only the parent's path
 				f.add(path.Clean(t.Project.Start), name, "")
 			}
 		}

@@ -47,7 +47,7 @@ func TestFilesOfCommand(t *testing.T) {
 		"run --data=../lib/rate":          "../lib/rate",
 		"cat ../lib/r*":                   "../lib/rate",
 		"env PYTHONPATH=.:../lib python3": "../lib",
-		"cmake ..":                        "..",
+		"cmake ..":                        "",
 		"cat ../missing src/../src/main":  "",
 		"cat " + p.Path + "/../lib/rate":  "",
 		"make -C src ../lib":              "",
@@ -90,6 +90,7 @@ func TestFilesOfManifests(t *testing.T) {
 		{map[string]string{"Cargo.toml": "[workspace]\nmembers = [\"c/*\"]\n", "c/a/Cargo.toml": "[dev-dependencies.lib]\npath = \"../../../lib\"\n"}, "../lib"},
 		{map[string]string{"package.json": "\uFEFF" + `{"devDependencies": {"lib": "file:../lib", "x": "^1.0"}}`}, "../lib"},
 		{map[string]string{"package.json": `{"workspaces": ["p/*"]}`, "p/a/package.json": `{"dependencies": {"src": "../../src"}}`}, ""},
+		{map[string]string{"package.json": `{"dependencies": {"@a/b": "file:../lib"}}`, "node_modules/@a/b/rate": ""}, ""},
 		{map[string]string{"package.json": "{"}, ""},
 	} {
 		l, err := projectdir.Scan(*newProject(t, c.files), projectdir.Options{Filter: &omit.Filter{}, Note: func(string) {}})

@@ -20,9 +20,10 @@ import (
 
 // manifest is what matters of a manifest file. All paths are relative to its directory.
 type manifest struct {
-	paths      []string // of dependencies
-	members    []string // patterns for the members of its workspace
-	memberFile string   // the name of a member's manifest
+	paths      []string          // of dependencies
+	packages   map[string]string // the names in node_modules of those paths
+	members    []string          // patterns for the members of its workspace
+	memberFile string            // the name of a member's manifest
 }
 
 // parsers has a function for each kind of manifest. A manifest that can't be parsed has no paths,
@@ -49,7 +50,7 @@ func OfManifests(l *projectdir.Listing) []outside.File {
 	for i := 0; i < len(names); i++ {
 		if name := names[i]; !isRead[name] && l.Sends(name) && !isVendored(l, name) {
 			isRead[name] = true
-			names = append(names, f.read(name)...)
+			names = append(names, f.read(l, name)...)
 		}
 	}
 	return f.found
@@ -60,14 +61,29 @@ func isVendored(l *projectdir.Listing, name string) bool {
 	return path.Base(name) == "go.mod" && l.Sends(path.Join(path.Dir(name), "vendor/modules.txt"))
 }
 
+// isInstalled reports whether Node.js finds an uploaded copy of a package from the directory dir.
+func isInstalled(l *projectdir.Listing, dir, name string) bool {
+	for ; name != ""; dir = path.Dir(dir) {
+		if copied := path.Join(dir, "node_modules", name); l.Sends(copied) || l.SendsLink(copied) {
+			return true
+		}
+		if dir == "." {
+			break
+		}
+	}
+	return false
+}
+
 // read adds the files that one manifest refers to, and returns the manifests of its members.
-func (f *finder) read(name string) (members []string) {
+func (f *finder) read(l *projectdir.Listing, name string) (members []string) {
 	text, _ := os.ReadFile(filepath.Join(f.project.Path, name)) // the upload reports an unreadable file
 	m := parsers[path.Base(name)](bytes.TrimPrefix(text, []byte("\uFEFF")))
 
 	dir := path.Dir(name)
 	for _, relative := range slices.Concat(m.paths, m.members) {
-		f.add(dir, relative, name)
+		if !isInstalled(l, dir, m.packages[relative]) {
+			f.add(dir, relative, name)
+		}
 	}
 
 	for _, pattern := range m.members {
@@ -135,18 +151,20 @@ func parsePackageJSON(text []byte) manifest {
 	}
 	json.Unmarshal(text, &fields)
 
-	m := manifest{members: texts(fields.Workspaces), memberFile: "package.json"}
+	m := manifest{members: texts(fields.Workspaces), memberFile: "package.json", packages: map[string]string{}}
 	if object, isOfYarn := fields.Workspaces.(map[string]any); isOfYarn {
 		m.members = texts(object["packages"])
 	}
 
 	for _, list := range []map[string]string{fields.Dependencies, fields.DevDependencies, fields.OptionalDependencies} {
-		for _, source := range slices.Sorted(maps.Values(list)) {
-			protocol, rest, hasProtocol := strings.Cut(source, ":")
+		for _, name := range slices.Sorted(maps.Keys(list)) {
+			protocol, relative, hasProtocol := strings.Cut(list[name], ":")
 			if !hasProtocol {
-				m.paths = append(m.paths, source)
-			} else if protocol == "file" || protocol == "link" || protocol == "portal" {
-				m.paths = append(m.paths, rest)
+				relative = list[name]
+			}
+			if !hasProtocol || protocol == "file" || protocol == "link" || protocol == "portal" {
+				m.paths = append(m.paths, relative)
+				m.packages[relative] = name
 			}
 		}
 	}

@@ -102,7 +102,7 @@ func (b *Builder) begin(item *Item) {
 	addDefaults(t, item.Defaults)
 	b.rebaseResults(t)
 	b.addPlaces(item)
-	if b.Project != nil && t.Project != nil {
+	if b.Project != nil && t.Project != nil && !b.Project.LeavesRestToWorker {
 		outside.SetArguments(t, dependencies.OfCommand(t))
 	}
 

@@ -38,6 +38,9 @@ type Project struct {
 	// AllowsLooseFiles says that the caller adds no inputs of its own (see project.LooseFiles).
 	AllowsLooseFiles bool
 
+	// LeavesRestToWorker says that everything around the project means the worker's own files.
+	LeavesRestToWorker bool
+
 	Warn func(string) // receives warnings that results may be wrong; defaults to Shared.Note
 }
 
@@ -67,11 +70,22 @@ func (b *Builder) readProject() (err error) {
 	}
 
 	b.noteStoredPath()
+	b.Task.Project = b.Listing.Project
+	b.noteSurroundings()
+	return nil
+}
+
+// noteSurroundings tells the workers what the paths that leave the project mean.
+func (b *Builder) noteSurroundings() {
+	if b.Project.LeavesRestToWorker {
+		outside.LeaveToWorker(&b.Task)
+		return
+	}
+
+	outside.SetWorkTree(&b.Task, projectdir.RepositoryAbove(b.located.Path))
 	if b.Task.Callee == nil {
 		outside.SetDependencies(&b.Task, dependencies.OfManifests(b.Listing))
 	}
-	b.Task.Project = b.Listing.Project
-	return nil
 }
 
 // packProject queues the parts of the project for their upload.

@@ -76,7 +76,7 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 		return
 	}
 
-	if hint := cmp.Or(h.aboutEmptiedDir(string(tail), words), h.aboutMacFile(string(tail), words, e.Result)); hint != "" {
+	if hint := cmp.Or(h.aboutEmptiedDir(string(tail), words), h.aboutMacFile(string(tail), words, e.Result), h.aboutWorkTree(string(tail))); hint != "" {
 		h.Said = true
 		out.Note("%s", hint)
 		return

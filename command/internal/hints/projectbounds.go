@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -61,6 +62,33 @@ func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.Tas
 			dir = fromHere(dir)
 			return fmt.Sprintf("%s is outside the project, so it wasn't uploaded; hint: include it with: %s",
 				printable.Text(filepath.Join(dir, name)), h.env.LineWith("-project-root", dir))
+		}
+	}
+	return ""
+}
+
+// aboutWorkTree returns advice if a task failed to write to the git work tree around the project, or
+// to reach it through a link or an absolute path. Otherwise it returns "".
+func (h *MissingFiles) aboutWorkTree(stderr string) string {
+	if h.project == nil || h.o.Flags.IsSet("dir") {
+		return ""
+	}
+	workTree := projectdir.RepositoryAbove(h.project.Project.Path)
+	if workTree == "" {
+		return ""
+	}
+
+	for line := range strings.Lines(stderr) {
+		if strings.Contains(strings.ToLower(line), "read-only file system") && (strings.Contains(line, "../") || strings.Contains(line, workTree)) {
+			return "the task can write only inside the project; hint: upload the whole repository with: " + h.env.LineWith("-project-root", fromHere(workTree))
+		}
+	}
+
+	for _, file := range namedPaths(stderr) {
+		resolved, err := filetree.RealPath(file)
+		isInProject := filename.WithinOnHost(resolved, h.project.Project.Path)
+		if err == nil && !isInProject && filename.WithinOnHost(resolved, workTree) && !strings.HasPrefix(path.Clean(file), "../") {
+			return h.outsideText(file, fromHere(workTree))
 		}
 	}
 	return ""

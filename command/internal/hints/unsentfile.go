@@ -120,10 +120,12 @@ func (h *MissingFiles) aboutFileAbove(stderr string) string {
 		if _, isInside := projectdir.NameOf(h.project.Project, file); isInside || !strings.HasPrefix(file, "../") || !jobflags.Exists(file) {
 			continue
 		}
-
-		top := path.Clean(strings.Repeat("../", strings.Count(file, "../")))
-		return fmt.Sprintf("%s is outside the project, so it wasn't uploaded; hint: include it with: %s",
-			printable.Text(tasks.Shorten(file, 200)), h.env.LineWith("-project-root", top))
+		return h.outsideText(file, path.Clean(strings.Repeat("../", strings.Count(file, "../"))))
 	}
 	return ""
+}
+
+func (h *MissingFiles) outsideText(file, root string) string {
+	return fmt.Sprintf("%s is outside the project, so it wasn't uploaded; hint: include it with: %s",
+		printable.Text(tasks.Shorten(file, 200)), h.env.LineWith("-project-root", root))
 }

@@ -34,15 +34,15 @@ type activatedEnvironment struct {
 // UseActivatedEnvironment makes a virtualenv or conda environment that is active in the user's shell
 // part of t, if t has a project. For other tasks and environments, it warns if the shell would take a
 // program of t from there, while the task looks for it in the worker's PATH. line is t.Shell without
-// its inputs.
-func (o *Job) UseActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line string) {
+// its inputs, and sent lists the project.
+func (o *Job) UseActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, sent *projectdir.Listing, line string) {
 	environments := activatedEnvironments(e.Getenv)
 	if len(environments) == 0 || o.choosesPrograms(t) {
 		return
 	}
 
 	if t.Project != nil && runtime.GOOS != "windows" { // environments have another layout there
-		o.requireEnvironments(t, line, environments)
+		o.requireEnvironments(t, sent, line, environments)
 		environments = slices.DeleteFunc(environments, func(env activatedEnvironment) bool { return env.goesWithProject })
 	}
 

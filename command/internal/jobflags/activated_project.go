@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/syntax/filename"
@@ -27,10 +28,12 @@ var (
 )
 
 // requireEnvironments records in t, a task with a project, the environments that workers should use.
-func (o *Job) requireEnvironments(t *tasks.Task, line string, activated []activatedEnvironment) {
+func (o *Job) requireEnvironments(t *tasks.Task, sent *projectdir.Listing, line string, activated []activatedEnvironment) {
 	var list []outside.Environment
 	for _, env := range activated {
-		if env.goesWithProject && !isInProject(t.Project, env.Dir) && env.Describe(t.Project) == nil {
+		env.InProject = skippedName(sent, env.Dir)
+		isOutside := env.InProject != "" || !isInProject(t.Project, env.Dir)
+		if env.goesWithProject && isOutside && env.Describe(t.Project) == nil {
 			list = append(list, env.Environment)
 		}
 	}
@@ -49,6 +52,20 @@ func (o *Job) requireEnvironments(t *tasks.Task, line string, activated []activa
 		list[0].IsRequired = true
 	}
 	outside.SetEnvironments(t, list)
+}
+
+// skippedName returns the name of a directory in the project that isn't uploaded, and otherwise "".
+func skippedName(sent *projectdir.Listing, dir string) string {
+	if sent == nil {
+		return ""
+	}
+
+	name, isInside := projectdir.NameOf(sent.Project, dir)
+	info, err := os.Lstat(dir)
+	if !isInside || name == "." || err != nil || !info.IsDir() || sent.Sends(name) || sent.Project.IsInCacheDir(name) {
+		return ""
+	}
+	return name
 }
 
 // interpreterWords returns the command that runs the script or the function of t, if it has one.
@@ -102,6 +119,11 @@ func (u *environmentUse) addProgram(word string) bool {
 	}
 
 	file, err := exec.LookPath(word)
+	absolute, _ := filepath.Abs(file)
+	if i := slices.IndexFunc(u.list, func(env outside.Environment) bool { return filename.WithinOnHost(absolute, env.Dir) }); i >= 0 && err == nil {
+		u.list[i].IsRequired = true
+		return true
+	}
 	if err == nil && isInProject(u.project, file) || strings.Contains(word, "/") && !filepath.IsAbs(word) {
 		u.addScript(cmp.Or(file, word))
 		return err == nil
@@ -124,10 +146,12 @@ func (u *environmentUse) addProgram(word string) bool {
 	return err == nil || isLauncher
 }
 
+func isSkipped(env outside.Environment) bool { return env.InProject != "" }
+
 // addScript examines the interpreter of a file, if it is a script.
 func (u *environmentUse) addScript(file string) {
 	interpreter, _ := shebang.Read(file).Program()
-	if found, err := exec.LookPath(interpreter); err != nil || !isInProject(u.project, found) {
+	if found, err := exec.LookPath(interpreter); err != nil || !isInProject(u.project, found) || slices.ContainsFunc(u.list, isSkipped) {
 		if !strings.Contains(interpreter, "/") || filepath.IsAbs(interpreter) {
 			u.addProgram(interpreter)
 		}

@@ -53,7 +53,7 @@ func TestCommandsThatRequireTheActivatedEnvironment(t *testing.T) {
 			if !strings.ContainsAny(line, "&|") {
 				task.Shell, task.Argv = "", strings.Fields(line)
 			}
-			(&Job{}).UseActivatedEnvironment(e, task, task.Shell)
+			(&Job{}).UseActivatedEnvironment(e, task, nil, task.Shell)
 
 			list := outside.EnvironmentsOf(task)
 			if want := when == always || when == kind; len(list) != 1 || list[0].IsRequired != want {

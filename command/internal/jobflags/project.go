@@ -45,7 +45,7 @@ func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.Bool(&o.always, "always", "with -project, apply a task's changes whatever its exit status")
 	f.List(&o.discard, "discard", "discard changes to files that match `PATTERN`, such as a cache that every task rewrites; patterns work as in -exclude (repeatable)")
 	f.Bool(&o.inheritsEnv, "inherit-env", "with -project, give tasks your environment variables, except for credentials and those that describe this host. This is the default unless the pool is open; switch it off with -inherit-env=false")
-	f.Text(&o.projectRoot, "project-root", "upload `DIR`, a directory above the current one, but still run the command in your current subdirectory. Implies -project")
+	f.Text(&o.projectRoot, "project-root", "upload `DIR`, a directory above the current one, but still run the command in your current subdirectory. With ., paths such as ../data mean the worker's own files. Implies -project")
 	f.Add(&o.projectMax, "project-max", "refuse to upload a project larger than `SIZE`; if you set this explicitly, a task also fails if its changes exceed SIZE")
 	f.Bool(&o.Local.Private, "local", "run on this host without a pool, using a private agent inside this process")
 }
@@ -189,6 +189,7 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 	s.Task.Always = o.always
 	s.Task.Discard = omit.Resolve(omit.Dir{Path: o.located.Path, Name: "."}, o.discard)
 	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true, Warn: o.warn}
+	s.Project.LeavesRestToWorker = o.projectRoot == "." || o.projectRoot == "./"
 	s.Project.AllowsLooseFiles = len(o.JobInputs) == 0 && len(o.Flags.Given("key", "limit")) == 0 // keepers would store such a job
 	if o.Flags.IsSet("project-max") {
 		s.Project.MaxBytes = int64(o.projectMax)

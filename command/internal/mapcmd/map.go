@@ -54,7 +54,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		e.NoteOf(unappendedText)
 	}
 	if _, inputSetsPath := o.each.env["PATH"]; !inputSetsPath {
-		o.UseActivatedEnvironment(e, common, template.lineWithoutInputs())
+		o.UseActivatedEnvironment(e, common, o.builder.Listing, template.lineWithoutInputs())
 		template.common.Notes = common.Notes
 	}
 	if o.DryRun && o.reuser == nil {

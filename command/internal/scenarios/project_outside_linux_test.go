@@ -5,6 +5,7 @@ package scenarios
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -42,5 +43,30 @@ func TestJobNeedsItsActivatedEnvironment(t *testing.T) {
 		p.must(os.MkdirAll(site, 0o755))
 		p.must(os.WriteFile(filepath.Join(site, "shop.pth"), []byte(p.top), 0o644))
 		p.says(125, "submit -project edit list", "refers to the project's absolute path")
+	})
+}
+
+func TestProjectRootOfDotLeavesTheRestToTheWorker(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.must(os.MkdirAll("../lib", 0o755))
+		p.must(os.WriteFile("go.mod", []byte("module shop\nreplace lib => ../lib\n"), 0o644))
+
+		p.run(0, "submit -project-root . edit list ../lib")
+		p.run(0, "retry -all -wait -project last")
+		p.says(125, "submit -project edit list", "which go.mod refers to")
+		p.says(125, "retry -wait -project last", "which go.mod refers to")
+	})
+}
+
+func TestSkippedVirtualenvCountsAsOutside(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		dir := filepath.Join(p.top, ".venv")
+		p.activate(t, dir, "VIRTUAL_ENV", dir)
+		p.must(os.WriteFile(filepath.Join(dir, "bin", "edit"), nil, 0o755))
+
+		later := p.run(0, "submit -q -detach -at %s -project -exclude .venv edit list", time.Now().Add(time.Minute).Format(time.RFC3339))
+		p.must(os.RemoveAll(dir))
+		time.Sleep(10 * time.Minute)
+		p.says(0, "status "+strings.Fields(later)[len(strings.Fields(later))-1], ".venv is missing")
 	})
 }

@@ -50,7 +50,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 	jobflags.NewSpeller(b.Listing, e.NoteOf).Task(&b.Task)
 	o.reportReach(e, &b.Task)
-	o.UseActivatedEnvironment(e, &b.Task, b.Task.Shell)
+	o.UseActivatedEnvironment(e, &b.Task, b.Listing, b.Task.Shell)
 	tty.addTo(&b.Task, &req.Options)
 
 	return sender.With(e, &o.Job, b, func(ctx context.Context, s *sender.Sender) (int, error) {

@@ -23,6 +23,9 @@ type Environment struct {
 	Dir       string `json:"dir"`
 	CondaName string `json:"conda,omitempty"` // empty for a virtualenv
 
+	// InProject is its path in the project, if it lies there but isn't uploaded.
+	InProject string `json:"in_project,omitempty"`
+
 	// IsRequired says that the command depends on it. Otherwise a worker without it runs the task too.
 	IsRequired bool `json:"required,omitempty"`
 

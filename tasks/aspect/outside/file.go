@@ -79,5 +79,8 @@ func SetArguments(t *tasks.Task, files []File) {
 
 // FilesOf returns the files that a worker must see to run t.
 func FilesOf(t *tasks.Task) []File {
+	if isLeftToWorker(t) {
+		return nil
+	}
 	return slices.Concat(listOf[File](t, taskmeta.OutsideArguments), listOf[File](t, taskmeta.OutsideDependencies))
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -301,6 +302,7 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 		setup.Inputs = apart.Setup.Inputs
 		setup.Tree = apart.Setup.Tree
 		setup.Project = apart.Project
+		outside.CopyWorkTree(setup, &apart)
 		setup.Mounts = apart.Mounts
 		setup.SecretEnv = apart.SecretEnv
 		setup.Env = maps.Clone(apart.Env)

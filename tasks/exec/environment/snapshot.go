@@ -153,7 +153,7 @@ func (img *image) showInstallationsInProject(t *tasks.Task, box *sandbox.Box) (r
 		}
 
 		made = append(made, makeDirs(project, name)...)
-		box.Image.InProject = append(box.Image.InProject, part.Path)
+		box.Project.Uncovered = append(box.Project.Uncovered, part.Path)
 	}
 
 	return func() {

@@ -92,9 +92,6 @@ type Image struct {
 	// KeepsTmp keeps the entries of the image's own /tmp visible in the /tmp that the Box mounts
 	// over it.
 	KeepsTmp bool
-	// InProject lists directories of the image that stay visible even though the Project is mounted
-	// over them. The project must contain their mount points.
-	InProject []string
 	// HomeLinks are relative paths. Each becomes a symlink in Request.Home to the same path in
 	// TaskDir, unless the image already has a file there.
 	HomeLinks []string

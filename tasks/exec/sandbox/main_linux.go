@@ -115,11 +115,14 @@ func (o *order) makeMounts() (*os.File, error) {
 		return nil, err
 	}
 
-	if err := keepVisible(o.Box.inProject(), o.showProject); err != nil {
+	if o.Box.Project == nil {
+		return merged, nil
+	}
+	if err := o.keepVisible(o.Box.Project.Uncovered, o.showProject); err != nil {
 		return nil, err
 	}
 
-	if o.Box.Project != nil && len(o.Program) > 0 { // for Box.Root
+	if len(o.Program) > 0 { // for Box.Root
 		return os.OpenFile("/", unix.O_PATH, 0)
 	}
 	return merged, nil

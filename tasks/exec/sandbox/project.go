@@ -24,6 +24,13 @@ type Project struct {
 	// exist.
 	Paths []string
 
+	// Hidden lists directories of the host above the Paths that the programs find empty, except for
+	// the project and for those in Visible and Private. It is used only without an Image.
+	Hidden, Visible []string
+	// Uncovered lists directories of the host or the image that stay visible even though the project is
+	// mounted over them. The project must contain their mount points.
+	Uncovered []string
+
 	// Umask is the umask for the programs, in octal. An empty or invalid value is ignored.
 	Umask string
 

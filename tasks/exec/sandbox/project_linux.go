@@ -67,12 +67,9 @@ func (o *order) enterCopy() (merged *os.File, err error) {
 	return nil, bind(p.Shared, at, noRightsAttr|unix.MOUNT_ATTR_RDONLY)
 }
 
-// showProject mounts the Project of the Box, if it has one. In an image it runs after the pivot.
+// showProject mounts the Project of the Box. In an image it runs after the pivot.
 func (o *order) showProject() error {
 	p := o.Box.Project
-	if p == nil {
-		return nil
-	}
 
 	umask := unix.Umask(0)
 	if own, err := strconv.ParseUint(p.Umask, 8, 9); err == nil {
@@ -97,6 +94,10 @@ func (o *order) showProject() error {
 		}
 		defer clone.Close()
 		clones = append(clones, clone)
+	}
+
+	if err := o.hideWorkTrees(); err != nil {
+		return err
 	}
 
 	var shown []string
@@ -165,7 +166,7 @@ func (o *order) showAt(l location, project *os.File) error {
 		l.missing = l.missing[1:]
 	}
 	if len(l.missing) > 0 {
-		if err := inventParents(l.dir, l.missing); err != nil {
+		if err := inventDirs(l.dir, path.Join(l.missing...)); err != nil {
 			return err
 		}
 	}

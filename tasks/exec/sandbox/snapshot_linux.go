@@ -66,7 +66,7 @@ func (o *order) mountTmp(at string) error {
 		}
 	}
 
-	return keepVisible(kept, func() error { return bind(image.Tmp(), at, noRightsAttr) })
+	return o.keepVisible(kept, func() error { return bind(image.Tmp(), at, noRightsAttr) })
 }
 
 // makeStandIn creates a mount point for entry at the path at, or a copy if entry is a symlink.
@@ -92,10 +92,10 @@ func makeStandIn(entry, at string, kind fs.FileMode) (needsMount bool, err error
 
 // keepVisible calls cover, which mounts something over the given paths, and then mounts the
 // original contents of each path on top again.
-func keepVisible(paths []string, cover func() error) error {
+func (o *order) keepVisible(paths []string, cover func() error) error {
 	var clones []*os.File
 	for _, at := range paths {
-		clone, err := cloneMount(at, noRightsAttr)
+		clone, err := o.cloneVisible(at)
 		if err != nil {
 			return err
 		}
@@ -113,14 +113,6 @@ func keepVisible(paths []string, cover func() error) error {
 		}
 	}
 	return nil
-}
-
-// inProject returns Image.InProject, if there is an image.
-func (b *Box) inProject() []string {
-	if b.Image == nil {
-		return nil
-	}
-	return b.Image.InProject
 }
 
 // linkHome creates the symlinks in Image.HomeLinks. It must run inside the image, with the task's

@@ -10,18 +10,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inventParents mounts a read-only tmpfs over dir, which contains only the nested directories given
-// by elements.
-func inventParents(dir string, elements []string) error {
+// inventDirs mounts a read-only tmpfs over dir, which contains only the given subdirectories and their
+// parents.
+func inventDirs(dir string, subs ...string) error {
 	top, err := newTmpfs("755")
 	if err != nil {
 		return err
 	}
 	defer top.Close()
 
-	for i := range elements {
-		if err := unix.Mkdirat(int(top.Fd()), path.Join(elements[:i+1]...), 0o755); err != nil {
-			return os.NewSyscallError("mkdir", err)
+	for _, sub := range subs {
+		if err := os.MkdirAll(descriptorPath(int(top.Fd()))+"/"+sub, 0o755); err != nil {
+			return err
 		}
 	}
 

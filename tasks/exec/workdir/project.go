@@ -97,7 +97,7 @@ func ShowsProject(t *tasks.Task) bool { return t.Project != nil && t.Project.Pat
 // to find changes later.
 func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) error {
 	p := t.Project
-	if err := d.makeStart(p); err != nil {
+	if err := d.makeDir(path.Clean(p.Start)); err != nil {
 		return err
 	}
 
@@ -114,6 +114,9 @@ func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) 
 	if ShowsProject(t) {
 		s.Box = &sandbox.Box{Dir: d.view.Shown}
 		s.Box.Project = &sandbox.Project{Copy: d.base, Sub: d.view.Sub, Paths: p.Paths(), Umask: p.Umask, Private: d.cfg.Projects.private}
+		if err := d.arrangeSurroundings(ctx, t, s); err != nil {
+			return err
+		}
 	}
 	s.Protection = protectionOf(ctx)
 
@@ -130,14 +133,13 @@ func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) 
 	return nil
 }
 
-// makeStart creates the directory in which the program starts. It may be missing for a setup that
-// has its own inputs.
-func (d *Dir) makeStart(p *tasks.Project) error {
-	start := path.Clean(p.Start)
-	if _, err := d.root.Lstat(start); err == nil {
+// makeDir creates a directory of the project if it is missing, as the start may be for a setup that has
+// its own inputs.
+func (d *Dir) makeDir(name string) error {
+	if _, err := d.root.Lstat(name); err == nil {
 		return nil
 	}
-	return placeError(start, process.AsUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, start) }))
+	return placeError(name, process.AsUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, name) }))
 }
 
 // prependToPath adds dirs, which are relative to top, to the front of PATH in env.

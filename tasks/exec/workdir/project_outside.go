@@ -80,7 +80,9 @@ func unseenFileError(p *tasks.Project, f outside.File) error {
 }
 
 func checkEnvironment(e outside.Environment, isShown bool) error {
-	if err := e.Check(); err != nil {
+	if err := e.Check(); err != nil && e.InProject != "" {
+		return fmt.Errorf("%w; hint: don't skip it with -gitignore or -exclude, or %s", err, environmentRemedies)
+	} else if err != nil {
 		return fmt.Errorf("%w; hint: %s", err, environmentRemedies)
 	}
 	if e.HasProject && !isShown {
@@ -101,4 +103,50 @@ func activate(ctx context.Context, t *tasks.Task, s *process.Spec) {
 			}
 		}
 	}
+}
+
+// arrangeSurroundings decides what a task whose project is mounted sees of the worker's files nearby.
+func (d *Dir) arrangeSurroundings(ctx context.Context, t *tasks.Task, s *process.Spec) error {
+	if t.Image != nil {
+		return nil
+	}
+
+	box := s.Box.Project
+	if box.Hidden = outside.ForeignWorkTrees(t); box.Hidden != nil {
+		box.Visible = dirsInUse(s.Env, t.Project)
+	}
+
+	usable, _ := ctx.Value(activatedKey{}).([]outside.Environment)
+	for _, e := range usable {
+		if e.InProject != "" && filepath.IsLocal(e.InProject) {
+			if err := d.makeDir(e.InProject); err != nil {
+				return err
+			}
+			box.Uncovered = append(box.Uncovered, e.Dir)
+		}
+	}
+	return nil
+}
+
+// dirsInUse returns the directories to which the variables in env send a program. For a bin directory
+// that is its whole installation, such as a virtualenv or node_modules.
+func dirsInUse(env []string, p *tasks.Project) (dirs []string) {
+	for _, entry := range env {
+		name, value, _ := strings.Cut(entry, "=")
+		if name != "PATH" && name != "HOME" && name != "TMPDIR" {
+			continue
+		}
+
+		for _, dir := range filepath.SplitList(value) {
+			dir = filepath.Clean(dir)
+			isAboveProject := slices.ContainsFunc(p.Paths(), func(top string) bool { return filename.WithinOnHost(top, filepath.Dir(dir)) })
+			if strings.HasSuffix(dir, "bin") && !isAboveProject {
+				dir = filepath.Dir(dir)
+			}
+			if filepath.IsAbs(dir) {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	return dirs
 }

@@ -38,11 +38,13 @@ const (
 	KeepsChanges  Key = "scagent-keep-changes"
 )
 
-// These belong to package outside. Each is a list in JSON.
+// These belong to package outside. All but the last are lists in JSON.
 const (
 	OutsideArguments    Key = "scagent-outside-arguments"
 	OutsideDependencies Key = "scagent-outside-dependencies"
 	Activated           Key = "scagent-activated"
+	WorkTree            Key = "scagent-work-tree"
+	OutsideIsWorkers    Key = "scagent-outside-is-workers"
 )
 
 // Inherited belongs to package inherited. Its value is as private as Task.SecretEnv.

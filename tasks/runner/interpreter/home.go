@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/project"
 
@@ -131,6 +132,7 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t.Metadata = nil
 	t.Notes = taskmeta.Notes{taskmeta.GitRefs: t.Notes[taskmeta.GitRefs]}
 	inherited.Copy(&t, a.Task)
+	outside.CopyWorkTree(&t, a.Task)
 	outputs.Clear(&t)
 	t.KeepFailed = 0
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })

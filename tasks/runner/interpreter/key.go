@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/processor"
 	"github.com/scagent/scagent/tasks/project"
@@ -106,6 +107,7 @@ func (k *key) addEnvironment(a *tasks.Attempt) {
 		k.addTexts(a.Run.String()) // the branch may have moved before the next run
 	}
 
+	k.addTexts(outside.ForeignWorkTrees(t)...)
 	k.addTexts(strconv.FormatBool(t.OwnHome), strconv.FormatBool(t.HostHome))
 	for _, m := range t.Mounts {
 		k.addTexts("mount", m.Dir, m.Target(), a.Run.String()) // Dir may be another directory in the next run

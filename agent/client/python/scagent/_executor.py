@@ -145,7 +145,7 @@ class Executor(Submitter):
             "py": f"{ENTRY}:call",
             "interpreter-version": "%d.%d" % sys.version_info[:2],
             "name": _job_name(),
-            "project-root": self._project and self._project.top,
+            "project-root": self._project and self._project.root,
             "exclude": [],
             "in": inputs,
             "out": outputs,

@@ -15,6 +15,7 @@ class Project:
 
     Attributes:
         top: its real path.
+        root: the value for -project-root, where "." has its own meaning.
         start: the directory in which calls start. It is None if the current
             directory is inside the project, and calls then start there.
     """
@@ -29,6 +30,7 @@ class Project:
             raise ValueError(f"project must be a directory, not {choice!r}")
 
         self.top = os.path.realpath(directory)
+        self.root = "." if choice in (".", "./", Path()) else self.top
         self._typed = os.path.abspath(directory)
         self.start = None if self.name_of(".") else self._typed
 
