@@ -4,10 +4,12 @@
 // # Entries
 //
 // An environment is identified by a key, which is a hash of what its setup depends on, such as the
-// command, the inputs, the variables and the image. Secret variables, and the proxy and certificate
-// variables that a setup inherits from the worker, aren't part of the key. An environment's files
-// are stored in one or more entries of a dircache.Cache, which lets concurrent attempts share a
-// build and evicts unused entries. An entry looks like this:
+// command, the inputs, the variables and the image. A secret variable adds its name and the job's
+// owner to the key, but not its value. The proxy and certificate variables that a setup inherits
+// from the worker aren't part of the key.
+//
+// An environment's files are stored in one or more entries of a dircache.Cache, which lets
+// concurrent attempts share a build and evicts unused entries. An entry looks like this:
 //
 //	ROOT/KEY-N/task/        the path at which the setup ran, and at which tasks run
 //	ROOT/KEY-N/kept/files/  the files that the setup left

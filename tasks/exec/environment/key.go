@@ -75,8 +75,12 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 		fmt.Fprintf(h, "host %s %s %q %q\n", runtime.GOOS, runtime.GOARCH, c.cfg.System(), os.Getenv("PATH"))
 	}
 
+	// A setup may write a secret to a file, so its entry serves only the owner of that secret. The
+	// value is left out, or every new token would rerun the setup.
 	for _, name := range slices.Sorted(maps.Keys(t.Env)) {
-		if _, isSecret := t.SecretEnv[name]; !isSecret {
+		if _, isSecret := t.SecretEnv[name]; isSecret {
+			fmt.Fprintf(h, "secret %q of %q\n", name, r.owner)
+		} else {
 			fmt.Fprintf(h, "env %q %q\n", name, t.Env[name])
 		}
 	}

@@ -51,6 +51,7 @@ type recipe struct {
 	belowCommit bool
 	// attempt runs the setup. Its task contains the setup's command, variables and inputs.
 	attempt tasks.Attempt
+	owner   string // see workdir.OwnerOf
 
 	image  *image          // nil if the setup and tasks run on the host
 	work   *workdir.Config // used for both the setup and the tasks
@@ -311,7 +312,7 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 		}
 	}
 
-	r := &recipe{source: source, attempt: own}
+	r := &recipe{source: source, attempt: own, owner: workdir.OwnerOf(a)}
 	r.attempt.Task = setup
 	r.attempt.Stdin = nil
 	r.attempt.Timeout = setupTimeout(a)

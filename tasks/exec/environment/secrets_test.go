@@ -33,3 +33,24 @@ func TestFailedSetupRunsAgainForAnotherSecret(t *testing.T) {
 		r.wantSetups(2)
 	})
 }
+
+func TestSetupWithSecretServesOnlyItsOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		of := func(owner string) *tasks.Attempt {
+			a := r.attempt("make")
+			a.Task.Owner = owner
+			return a
+		}
+
+		r.mustRun(withToken(of("ann@a"), "hers"), 1)
+		r.mustRun(withToken(of("bob@b"), "his"), 2)
+		r.mustRun(of("ann@a"), 3)
+		r.mustRun(of("bob@b"), 3) // a setup without secrets is shared
+
+		otherName := of("ann@a")
+		otherName.Task.SecretEnv = map[string]string{"KEY": "hers"}
+		otherName.Task.Env = otherName.Task.SecretEnv
+		r.mustRun(otherName, 4)
+	})
+}

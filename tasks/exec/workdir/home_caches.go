@@ -176,15 +176,18 @@ func identifyAcrossProjects(i *tasks.Image) string {
 	return cmp.Or(i.Digest, i.Name)
 }
 
+// OwnerOf identifies the owner of an attempt's job in cache keys. A job's record may have no owner,
+// and its master and submitter then stand in for one.
+func OwnerOf(a *tasks.Attempt) string { return cmp.Or(a.Task.Owner, a.CallerID+" "+a.Task.By) }
+
 // keyOfOwner returns the cache key of one of the job owner's entries. scope says which one. The key
 // also differs for each image, whose compiled files may not work elsewhere, and for each -run-as
 // user.
 func (c *Config) keyOfOwner(a *tasks.Attempt, scope string, identify func(*tasks.Image) string) string {
 	t := a.Task
-	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // a job's record may have no owner
 
 	h := sha256.New()
-	fmt.Fprintf(h, "owner %q\n%s\n", owner, scope)
+	fmt.Fprintf(h, "owner %q\n%s\n", OwnerOf(a), scope)
 	if t.Image != nil {
 		fmt.Fprintf(h, "image %q\n", identify(t.Image))
 	}
