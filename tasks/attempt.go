@@ -54,6 +54,8 @@ type Attempt struct {
 	// HasSpace reports that the inputs fit on the disk, so that the worker downloads them all without
 	// waiting for calls of Open. It may be nil.
 	HasSpace func()
+	// LackedSpace reports whether a full disk is the probable cause of a failure. It may be nil.
+	LackedSpace func(*Outcome) bool
 	// Keep moves or copies the file at path into the worker's store, and returns the Content to put
 	// in the Outcome.
 	Keep func(path string) (Content, error)

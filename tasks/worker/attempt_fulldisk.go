@@ -43,6 +43,7 @@ func (w *Worker) callWithBudget(ctx context.Context, a *attempt, at *runnerView,
 	ctx, use := w.cfg.Budget.Begin(ctx, run)
 	defer use.End()
 
+	at.LackedSpace = func(o *tasks.Outcome) bool { return a.lackedSpace(o, use) }
 	o := w.callRunner(ctx, a, at, timeout)
 	if o.Code == tasks.OK || ctx.Err() != nil {
 		return o

@@ -1,12 +1,17 @@
 package environment_test
 
 import (
+	"cmp"
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -121,5 +126,70 @@ func TestCacheDirStartsEmptyIfFileTimesWereNotRecorded(t *testing.T) {
 	w.build("echo >build/b")
 	if got := w.build("find build"); got != "build" {
 		t.Errorf("the directory has %q, want nothing", got)
+	}
+}
+
+// stopAtOutput is a standard output that stops its task at the first write.
+type stopAtOutput func()
+
+func (stop stopAtOutput) Write(p []byte) (int, error) {
+	stop()
+	return len(p), nil
+}
+
+func TestCacheDirStartsEmptyAfterBuildCouldNotCleanUp(t *testing.T) {
+	const (
+		hangs    = "echo started; while :; do sleep 0.1; done"
+		ignores  = "trap '' TERM; " + hangs
+		cleansUp = "trap 'sleep 0.2; rm build/half; exit 1' TERM; " + hangs
+	)
+
+	for name, test := range map[string]struct {
+		line   string
+		stop   tasks.StopReason
+		grace  time.Duration
+		isFull bool
+		want   string
+	}{
+		"failure":                  {line: "rm build/half; exit 1", want: "build build/old"},
+		"cleanup":                  {line: cleansUp, stop: tasks.StopCancel, want: "build build/old"},
+		"cleanup below a shell":    {line: "(" + cleansUp + "); true", stop: tasks.StopCancel, want: "build build/old"},
+		"kill":                     {line: hangs, stop: tasks.StopKill, want: "build"},
+		"kill by another program":  {line: "kill -9 $$", want: "build"},
+		"grace ends":               {line: ignores, stop: tasks.StopCancel, grace: time.Millisecond, want: "build"},
+		"grace ends below a shell": {line: "(" + ignores + "); true", stop: tasks.StopCancel, grace: 100 * time.Millisecond, want: "build"},
+		"full disk":                {line: "exit 1", isFull: true, want: "build"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newProjectWorker(t, workerKind{})
+			w.work.Grace = cmp.Or(test.grace, time.Hour)
+
+			inOther := func(t *tasks.Task) { t.Project.CacheDirs = []string{"other"} }
+			w.build("echo >other/old", inOther)
+			w.build("echo >build/old")
+
+			ctx, cancel := context.WithCancelCause(t.Context())
+			defer cancel(nil)
+
+			a := w.attempt("echo >build/half; " + test.line)
+			a.Task.Project.CacheDirs = []string{"build"}
+			a.Stdout = stopAtOutput(func() { cancel(&tasks.StopError{Reason: test.stop}) })
+			a.LackedSpace = func(*tasks.Outcome) bool { return test.isFull }
+
+			workdir.Run(ctx, &w.work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+				exit, err := process.Run(ctx, s)
+				if err != nil {
+					t.Error(err)
+				}
+				return exit.Outcome(ctx)
+			})
+
+			if got := w.build("find build"); got != test.want {
+				t.Errorf("the next task finds %q, want %q", got, test.want)
+			}
+			if got := w.build("echo other/*", inOther); got != "other/old" {
+				t.Errorf("the project's other directory has %q, want its file", got)
+			}
+		})
 	}
 }

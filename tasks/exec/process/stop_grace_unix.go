@@ -52,6 +52,7 @@ func (p *proc) awaitStoppedGroup() {
 			p.s.announceSignal(Killing)
 			return
 		case <-p.s.Kill:
+			p.s.announceSignal(Killing)
 			return
 		}
 	}

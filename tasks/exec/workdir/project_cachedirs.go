@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -26,17 +27,21 @@ import (
 //
 // Such a directory is only safe to use with the record of file times that it was built with. That
 // record is in the project's entry, which may be evicted first. So the project's entry also has a file
-// kept/dirs/KEY, without which the directory starts empty.
+// kept/dirs/KEY, without which the directory starts empty. That mark is also removed after a build that
+// had no chance to delete its unfinished files, which the next build would take for up to date.
 
 const marksName = "dirs"
 
 // cacheDir is one of Project.CacheDirs, held by one attempt.
 type cacheDir struct {
 	name string
+	key  string
 	hold *dircache.Hold
 }
 
 func (c cacheDir) files() string { return dircache.Kept(c.hold.Dir()) }
+
+func (c cacheDir) mark() string { return path.Join(marksName, c.key) }
 
 type cacheDirsKey struct{}
 
@@ -93,8 +98,8 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 		hold, err := acquireEmpty(ctx, caches.caches.projectDirs, keys[i], label)
 		if err == nil {
 			defer hold.Release()
-			dirs = append(dirs, cacheDir{name: name, hold: hold})
-			err = caches.tieToTimes(dirs[i], keys[i])
+			dirs = append(dirs, cacheDir{name: name, key: keys[i], hold: hold})
+			err = caches.tieToTimes(dirs[i])
 		}
 		if err != nil {
 			return unready(ctx, internal("-cache-dir "+name, err))
@@ -103,36 +108,36 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 	return run(context.WithValue(ctx, cacheDirsKey{}, dirs), &inTurn)
 }
 
-// tieToTimes empties a directory whose record of file times was evicted.
-func (h *heldCaches) tieToTimes(dir cacheDir, key string) error {
+// tieToTimes empties a directory that has lost its mark, and marks it.
+func (h *heldCaches) tieToTimes(dir cacheDir) error {
 	files, err := os.OpenRoot(h.files()) // use a Root, because tasks can write there
 	if err != nil {
 		return err
 	}
 	defer files.Close()
 
-	mark := path.Join(marksName, key)
-	if _, err := files.Lstat(mark); err == nil {
+	if _, err := files.Lstat(dir.mark()); err == nil {
 		return nil
 	}
 
 	if err := RemoveAll(filepath.Join(dir.files(), dir.name)); err != nil {
 		return err
 	}
-	return files.MkdirAll(mark, 0o700)
+	return files.MkdirAll(dir.mark(), 0o700)
 }
 
-// untieFromTimes makes all cache directories of the project start empty. It needs no free space.
-func (h *heldCaches) untieFromTimes() {
+// removeMark makes a cache directory start empty, or all those of the project if mark is marksName.
+// It needs no free space.
+func (h *heldCaches) removeMark(mark string) {
 	if files, err := os.OpenRoot(h.files()); err == nil {
-		files.RemoveAll(marksName)
+		files.RemoveAll(mark)
 		files.Close()
 	}
 }
 
 // runWithCacheDirs calls run while the attempt's cache directories are in the project. Afterwards it
 // copies the files in them that the task returns.
-func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, run func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	t := a.Task
 	dirs, _ := ctx.Value(cacheDirsKey{}).([]cacheDir)
 	if len(dirs) == 0 || d.isOfSetup() {
@@ -146,8 +151,13 @@ func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, run func()
 		}
 	}
 
-	out := run()
+	out, isTorn := runBuild(a, s, run)
 	d.putAway(dirs)
+	if isTorn {
+		for _, dir := range dirs {
+			heldCachesOf(ctx).removeMark(dir.mark())
+		}
+	}
 
 	patterns, returnsAll := t.OutputsAlways, false
 	if out.Code == tasks.OK || appliesAlways(t, out.Code) {
@@ -163,6 +173,33 @@ func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, run func()
 		return process.Failure(ctx, internal("copy the outputs from a -cache-dir", err))
 	}
 	return out
+}
+
+// runBuild calls run, which starts the program of s. isTorn reports that the program may have left
+// half-written files, because it got SIGKILL or ran out of disk space.
+func runBuild(a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) (out tasks.Outcome, isTorn bool) {
+	s.GraceForGroup = true // the shell above make exits at once, and make needs time to clean up
+
+	var wasKilled atomic.Bool
+	other := s.BeforeSignal
+	s.BeforeSignal = func(why process.SignalCause) {
+		if why == process.Killing {
+			wasKilled.Store(true)
+		}
+		if other != nil {
+			other(why)
+		}
+	}
+
+	out = run()
+	if out.Code == tasks.OK {
+		return out, false
+	}
+
+	if wasKilled.Load() || out.Signal == "SIGKILL" || out.Cause.Is(tasks.CauseOutOfMemory) {
+		return out, true
+	}
+	return out, a.LackedSpace != nil && a.LackedSpace(&out)
 }
 
 // noteDroppedEdit handles a task that changed an uploaded file which isn't returned, as when a build

@@ -172,7 +172,7 @@ func (t *taskTimes) end(ctx context.Context) {
 // then miss an edit, so the project's cache directories start empty.
 func (t *taskTimes) checkRecorded(err error) {
 	if err != nil {
-		t.caches.untieFromTimes()
+		t.caches.removeMark(marksName)
 	}
 }
 
