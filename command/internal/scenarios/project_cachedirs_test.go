@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -73,6 +74,17 @@ func TestBuildInCacheDirSeesEveryEdit(t *testing.T) {
 
 		p.build("-cache-dir target edit compile,a compile,b", "built a=new;kept b=old;")
 		p.build("-cache-dir target edit compile,a compile,b", "kept a=new;kept b=old;")
+	})
+}
+
+func TestOlderReleaseIsBuiltInCacheDir(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		for age, version := range []string{"2", "1"} {
+			p.edit("write,a," + version)
+			p.must(os.Chtimes("a", time.Time{}, time.Now().AddDate(0, -1-age, 0)))
+			p.build("-cache-dir target edit compile,a", "built a="+version+";")
+		}
+		p.build("-cache-dir target edit compile,a", "kept a=1;")
 	})
 }
 

@@ -222,6 +222,11 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 		job.Parts = append(job.Parts, describeLooseFiles(loose))
 	}
 
+	// This stays set, because a job without the directories may be the first to bring a change.
+	if len(t.a.Task.Project.CacheDirs) > 0 {
+		record.HasCacheDirs = true
+	}
+
 	record.Plan(job)
 	if t.writesOutsideCaches() {
 		t.keepEntry()

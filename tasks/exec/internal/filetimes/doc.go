@@ -14,7 +14,8 @@
 //   - An edited file is later than anything that a task with the old version can have written. It is
 //     in a later second if one has begun, and always with Job.WholeSeconds. If the user's time meets
 //     that condition and isn't in the future, it stays.
-//   - A file that the user gave an older time than the version it replaces keeps that time.
+//   - A file that the user gave an older time than the version it replaces keeps that time, unless
+//     Record.HasCacheDirs is set.
 //   - A result that comes back in the next upload gets the time at which the task wrote it.
 //   - Files stay in the order of their uploaded times, because the project may contain build products too.
 //

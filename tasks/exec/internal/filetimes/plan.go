@@ -83,6 +83,10 @@ type Record struct {
 
 	// IsOutdated makes the next Plan date all files as edited, in their order.
 	IsOutdated bool
+
+	// HasCacheDirs makes all changed contents count as an edit. The caller sets it once the project
+	// has a build directory that the user can't delete along with the sources.
+	HasCacheDirs bool
 }
 
 // NoteEnd records that a task ended at the time end, and the files that it wrote. began is the
@@ -206,6 +210,7 @@ func (r *Record) planChanged(f, before *File, job *Job, editTime int64) {
 	isBackdated := r.isBackdated(f)
 	isReplaced := before != nil && f.hasOtherContents(before)
 	isLatestJob := job.SentAt >= r.SentAt // false if an older job is repeated, or the user's clock was set back
+	isOlderVersion := isReplaced && isLatestJob && f.Sent < before.Sent
 
 	switch {
 	case f.Sent > job.SentAt+maxScanTime:
@@ -215,8 +220,12 @@ func (r *Record) planChanged(f, before *File, job *Job, editTime int64) {
 	case isFirstJob && f.Sent > job.Began:
 		f.Shown = r.LastEnd + step
 	case isFirstJob, isBackdated && !isReplaced: // nothing can have been built from another version
-	case isBackdated && wasBuilt: // an old build product, which must not look newer than its sources
-	case isBackdated && isReplaced && isLatestJob && f.Sent < before.Sent: // the user chose an older date, and make would heed it locally
+	case isBackdated && (wasBuilt || isOlderVersion):
+		// make would heed the old date locally. The file may be a build product, so even as an edit
+		// it stays in order, and doesn't look newer than its sources.
+		if r.HasCacheDirs {
+			r.planEdit(f, job, editTime)
+		}
 	default:
 		r.planEdit(f, job, editTime)
 

@@ -264,6 +264,37 @@ func TestFileWithOlderDateKeepsIt(t *testing.T) {
 	})
 }
 
+func TestOlderVersionIsBuiltInCacheDir(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.must(d.store.Save(&Record{HasCacheDirs: true}))
+		d.backdate("b", 48*time.Hour)
+		d.wantBuilt("ab")
+
+		d.save("a")
+		d.backdate("a", 24*time.Hour)
+		d.wantBuilt("a")
+	})
+}
+
+func TestOlderProductStaysOlderThanItsSourceWithCacheDir(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.must(d.store.Save(&Record{HasCacheDirs: true}))
+		d.end(d.start(), "b")
+		d.wantBuilt("ab")
+
+		d.save("b")
+		d.backdate("b", 24*time.Hour)
+
+		k := d.start()
+		if k.files["b"].Shown >= k.files["a"].Shown {
+			d.t.Errorf("the times are %+v, want b to be older", k.files)
+		}
+		if built := d.make(k); built != "ab" {
+			d.t.Errorf("the job builds %q, want both", built)
+		}
+	})
+}
+
 func TestEditOfFileFromTheFutureIsBuilt(t *testing.T) {
 	withClocks(t, func(d *desk) {
 		d.backdate("a", -24*time.Hour)
