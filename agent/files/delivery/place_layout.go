@@ -35,13 +35,16 @@ func (l *layout) directory(e *api.StreamEvent) string {
 	return l.labels.Directory(e)
 }
 
-// allow checks a path that the job's submitter chose, and returns the path to use on this host. If
-// the job was submitted on another host, the path must stay inside the output directory. A path
-// that doesn't is made relative if the user chose the output directory or uses the Go API, and is
-// an error otherwise.
+// allow checks a path that the job's submitter chose, and returns the path to use on this host. A
+// path that leaves the output directory is moved below it if the user chose that directory or uses
+// the Go API. Otherwise it is valid only on the host that submitted the job.
 func (r *Receiver) allow(at string) (string, error) {
+	isRedirected := r.cfg.DirIsChosen && !r.cfg.AsSubmitted
+
 	switch {
-	case r.cfg.Job.IsFromHere, filepath.IsLocal(at):
+	case filepath.IsLocal(at):
+		return at, nil
+	case r.cfg.Job.IsFromHere && (!isRedirected || isBelow(r.cfg.Dir, at)):
 		return at, nil
 	case r.cfg.Purpose != decide.Program && !r.cfg.DirIsChosen:
 		return "", fmt.Errorf("a result belongs in %s on the host that submitted the job; hint: fetch it on that host, or use -out-dir", printable.Text(at))
@@ -49,6 +52,20 @@ func (r *Receiver) allow(at string) (string, error) {
 
 	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // drops any leading ..
 	return at[1:], nil
+}
+
+// isBelow reports whether at, which is absolute or relative to dir, is dir or a path inside it.
+func isBelow(dir, at string) bool {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return false
+	}
+	if !filepath.IsAbs(at) {
+		at = filepath.Join(dir, at)
+	}
+
+	below, err := filepath.Rel(dir, at)
+	return err == nil && filepath.IsLocal(below)
 }
 
 // planOf builds the Plan for a result from the paths recorded in its tasks.Origin.Places.

@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 )
 
-func TestPlaceOfAnotherHostStaysBelowTheOutputDirectory(t *testing.T) {
+func TestPlaceStaysBelowChosenOutputDirectory(t *testing.T) {
 	for _, test := range []struct {
 		dirIsChosen     bool
 		at              string
@@ -16,9 +16,9 @@ func TestPlaceOfAnotherHostStaysBelowTheOutputDirectory(t *testing.T) {
 		{false, "a/b", "a/b", "a/b"},
 		{false, "../b", "../b", ""},
 		{false, "/etc/b", "/etc/b", ""},
-		{true, "/etc/b", "/etc/b", "etc/b"},
-		{true, "../../b", "../../b", "b"},
-		{true, "a/../../b", "a/../../b", "b"},
+		{true, "/etc/b", "etc/b", "etc/b"},
+		{true, "../../b", "b", "b"},
+		{true, "a/../../b", "b", "b"},
 	} {
 		for here, want := range map[bool]string{true: test.here, false: test.elsewhere} {
 			r := newReceiver(t, Config{Purpose: decide.Fetching, DirIsChosen: test.dirIsChosen, Job: Job{IsFromHere: here}})

@@ -35,8 +35,12 @@ type Config struct {
 	Resumer *jobstream.Resumer
 
 	Dir string // the output directory
-	// DirIsChosen says that the user specified Dir. A project's changes then remove no files.
+	// DirIsChosen says that the user specified Dir. A project's changes then remove no files, and a
+	// stored job's files are all written below Dir.
 	DirIsChosen bool
+	// AsSubmitted says that the user made that choice when submitting the job. The job has recorded
+	// it, so its files go to their recorded paths.
+	AsSubmitted bool
 	Only        []string // patterns that select the files to write; empty selects all
 
 	// Always also applies the changes of failed tasks, which are stored with the job (see

@@ -25,6 +25,8 @@ type FetchOptions struct {
 	cmdutil.Common
 	OutDir string
 	Always bool
+
+	AsSubmitted bool // the options are those of the command that submitted the job
 }
 
 const alwaysUsage = "also apply the changes made by failed -project tasks"

@@ -26,6 +26,7 @@ func NewReceiver(ctx context.Context, cl *client.Client, o *FetchOptions, id tas
 	c.Always = o.Always
 	c.Dir = o.OutDir
 	c.DirIsChosen = o.Flags.IsSet("out-dir")
+	c.AsSubmitted = o.AsSubmitted
 
 	c.Job = delivery.Job{ID: id, Submitted: s, User: api.IdentityOf(&info), JoblogRow: rowForResume}
 	c.Job.IsFromHere = strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID

@@ -30,6 +30,7 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 	view := &jobcmd.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
 	view.Common = o.Common
 	view.OutDir = "." // the job has already recorded where its files go
+	view.AsSubmitted = true
 
 	status, err := jobcmd.Attach(ctx, m.Env, m.Client, view, run.Run)
 	if m.Stop.Signalled() && !run.Duplicate {
