@@ -69,7 +69,8 @@
 //   - A staged blob is removed when it is released. CacheResult keeps its contents in the cache.
 //   - A blob from KeepTemp is held for FreshTime, and then becomes part of the cache.
 //   - A blob from Leave is protected until it is fetched or superseded, and then becomes part of
-//     the cache. It has neither a hash nor a checksum (leftovers.go).
+//     the cache. It has neither a hash nor a checksum, so it outlasts a reboot only if it was
+//     synced (leftovers.go).
 //   - A fetched blob stays in the cache for the next Fetch. Package budget evicts the least
 //     recently used blobs that nobody holds. PutCached adds a blob to this cache, and PutRetained
 //     does so when the blob's job has ended.

@@ -1,8 +1,10 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -10,16 +12,27 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
-// leftoversMarker, followed by a leftover.Set, names the file that contains the set's Leftovers as
-// JSON.
+// leftoversMarker, followed by a leftover.Set, names the file that contains the set's leftoverRecord
+// as JSON.
 const leftoversMarker = "leftovers-"
+
+// unknownBoot is the value of currentBoot on systems that don't identify their boots.
+const unknownBoot = "unknown"
+
+// currentBoot returns a text that changes whenever the host starts.
+var currentBoot = sync.OnceValue(func() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has this file
+	return cmp.Or(strings.TrimSpace(string(id)), unknownBoot)
+})
 
 // Leftovers describes the changes that a failed attempt leaves in the cache (package leftover).
 // Those of a project's newest job are protected (budget.Protect), and the others are ordinary cache
@@ -31,9 +44,25 @@ type Leftovers struct {
 	Until     time.Time // when the protection ends at the latest
 }
 
+// leftoverRecord is the part of a leftoverSet that outlasts the Store.
+type leftoverRecord struct {
+	Leftovers
+
+	// UnsyncedIn is the boot in which the files were written, until they have been synced. After a
+	// power cut, an unsynced file may have the right size and time, but contain zeros.
+	UnsyncedIn string `json:",omitempty"`
+}
+
+// isIntact reports whether the files are known to contain what the task wrote.
+func (r *leftoverRecord) isIntact() bool {
+	return r.UnsyncedIn == "" || r.UnsyncedIn == currentBoot() && r.UnsyncedIn != unknownBoot
+}
+
 // leftoverSet is the state of a Leftovers. Store.mu guards it.
 type leftoverSet struct {
-	Leftovers
+	leftoverRecord
+	saving sync.Mutex // held while the marker is written; lock it before Store.mu
+
 	blobs      map[string]*entry
 	isHeld     bool   // the set has one hold on each of its blobs
 	endProtect func() // nil unless the budget has taken over those holds
@@ -42,8 +71,8 @@ type leftoverSet struct {
 // Leave moves a regular file into the cache as one of the blobs of l, and returns that blob. name is
 // the file's path in its project. The blobs of l are held until the attempt in ctx ends.
 //
-// Leave doesn't read the file, unless it is on another file system, and doesn't sync it. After a
-// crash of the machine, only its size can show that it is incomplete.
+// Leave doesn't read the file, unless it is on another file system. The set is synced in the
+// background once the attempt has ended, and is lost if the machine crashes before that.
 func (s *Store) Leave(ctx context.Context, l *Leftovers, path, name string) (tasks.Content, error) {
 	if s.closed() {
 		return tasks.Content{}, ErrClosed
@@ -65,7 +94,7 @@ func (s *Store) Leave(ctx context.Context, l *Leftovers, path, name string) (tas
 	s.mu.Lock()
 	set, isKnown := s.leftovers[l.Set]
 	if !isKnown {
-		set = s.addLeftoversLocked(*l)
+		set = s.addLeftoversLocked(leftoverRecord{Leftovers: *l, UnsyncedIn: currentBoot()})
 	}
 	e := &entry{path: to, size: st.Size(), cached: true, label: tasks.Shorten(name, 80)}
 	set.add(blob, e, st)
@@ -73,15 +102,15 @@ func (s *Store) Leave(ctx context.Context, l *Leftovers, path, name string) (tas
 	s.mu.Unlock()
 
 	if !isKnown {
-		s.saveLeftovers(*l)
+		s.saveLeftovers(set)
 		budget.ReleaseAtEnd(ctx, func() { s.protect(set) })
 	}
 	return tasks.Content{Blob: blob, Size: e.size}, nil
 }
 
-func (s *Store) addLeftoversLocked(l Leftovers) *leftoverSet {
-	set := &leftoverSet{Leftovers: l, blobs: map[string]*entry{}, isHeld: true}
-	s.leftovers[l.Set] = set
+func (s *Store) addLeftoversLocked(r leftoverRecord) *leftoverSet {
+	set := &leftoverSet{leftoverRecord: r, blobs: map[string]*entry{}, isHeld: true}
+	s.leftovers[r.Set] = set
 	return set
 }
 
@@ -101,16 +130,58 @@ func (s *Store) leftoversMarkerOf(set leftover.Set) string {
 	return filepath.Join(s.dir, leftoversMarker+string(set))
 }
 
-// saveLeftovers writes the marker of l. If that fails, the next Open removes the blobs.
-func (s *Store) saveLeftovers(l Leftovers) {
-	text, _ := json.Marshal(l) // can't fail for this type
-	s.makeFile(1, func() error { return os.WriteFile(s.leftoversMarkerOf(l.Set), text, 0o600) })
+// saveLeftovers writes the marker of a set. If that fails, the next Open removes the blobs.
+func (s *Store) saveLeftovers(set *leftoverSet) {
+	set.saving.Lock()
+	defer set.saving.Unlock()
+
+	s.mu.Lock()
+	text, _ := json.Marshal(set.leftoverRecord) // can't fail for this type
+	s.mu.Unlock()
+
+	marker := s.leftoversMarkerOf(set.Set)
+	s.makeFile(1, func() error { return os.WriteFile(marker, text, 0o600) })
+
+	s.mu.Lock()
+	isForgotten := s.leftovers[set.Set] == nil
+	s.mu.Unlock()
+	if isForgotten {
+		os.Remove(marker) // if this fails, the next Open removes it
+	}
 }
 
-// protect hands the holds of a complete set to the budget, and ends the protection of the sets that
-// a newer job has superseded.
+// syncLeftovers syncs the files of a complete set, and then records that in its marker. After an
+// error, the set lasts only until the host restarts.
+func (s *Store) syncLeftovers(set *leftoverSet) {
+	var paths []string
+	s.mu.Lock()
+	for _, e := range set.blobs {
+		paths = append(paths, e.path)
+	}
+	s.mu.Unlock()
+
+	for _, err := range fsutil.SyncInDir(s.dir, paths, s.syncFile, s.syncDir) {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a file may have been evicted
+			return
+		}
+	}
+
+	s.mu.Lock()
+	set.UnsyncedIn = ""
+	s.mu.Unlock()
+
+	s.saveLeftovers(set)
+	fsutil.SyncInDir(s.dir, []string{s.leftoversMarkerOf(set.Set)}, s.syncFile, s.syncDir)
+}
+
+// protect starts to sync a complete set, hands its holds to the budget, and ends the protection of
+// the sets that a newer job has superseded.
 func (s *Store) protect(set *leftoverSet) {
 	s.mu.Lock()
+	if set.UnsyncedIn != "" && !s.closed() {
+		s.wg.Go(func() { s.syncLeftovers(set) })
+	}
+
 	var bytes int64
 	for _, e := range set.blobs {
 		bytes += e.diskBytes()
@@ -161,10 +232,10 @@ func (s *Store) Unprotect(id leftover.Set) {
 		return
 	}
 	set.Until = time.Time{}
-	l, end := set.Leftovers, set.endProtect
+	end := set.endProtect
 	s.mu.Unlock()
 
-	s.saveLeftovers(l)
+	s.saveLeftovers(set)
 	end()
 }
 
@@ -221,7 +292,8 @@ func (s *Store) verifyLeftover(blob string, e *entry, f *os.File) error {
 	return nil
 }
 
-// loadLeftoversLocked restores the sets of a previous Store, still without their blobs.
+// loadLeftoversLocked restores the sets of a previous Store, still without their blobs. It
+// removes the markers of sets that may be damaged, so that their blobs are removed too.
 func (s *Store) loadLeftoversLocked(files []fs.DirEntry) {
 	for _, f := range files {
 		id, isMarker := strings.CutPrefix(f.Name(), leftoversMarker)
@@ -229,12 +301,19 @@ func (s *Store) loadLeftoversLocked(files []fs.DirEntry) {
 			continue
 		}
 
-		l := Leftovers{}
-		if text, err := os.ReadFile(filepath.Join(s.dir, f.Name())); err == nil {
-			json.Unmarshal(text, &l) // the blobs behind a damaged marker are only unprotected
+		var r leftoverRecord
+		marker := filepath.Join(s.dir, f.Name())
+		text, err := os.ReadFile(marker)
+		if err == nil {
+			err = json.Unmarshal(text, &r)
 		}
-		l.Set = leftover.Set(id)
-		s.addLeftoversLocked(l)
+		if err != nil || !r.isIntact() {
+			os.Remove(marker) // if this fails, the next Open tries again
+			continue
+		}
+
+		r.Set = leftover.Set(id)
+		s.addLeftoversLocked(r)
 	}
 }
 

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -165,4 +166,45 @@ func TestLeftoverThatWasWrittenToIsNotServed(t *testing.T) {
 			t.Error("Get of a changed file succeeds")
 		}
 	})
+}
+
+func TestOnlySyncedLeftoversSurviveReboot(t *testing.T) {
+	for name, test := range map[string]struct {
+		syncErr     error
+		nextBoot    string
+		losesMarker bool
+		isKept      bool
+	}{
+		"synced":               {nextBoot: "second", isKept: true},
+		"unsynced":             {syncErr: errors.New("power cut"), nextBoot: "second"},
+		"unsynced, same boot":  {syncErr: errors.New("agent killed"), nextBoot: "first", isKept: true},
+		"marker wasn't synced": {syncErr: errors.New("power cut"), nextBoot: "second", losesMarker: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			defer func(real func() string) { currentBoot = real }(currentBoot)
+			currentBoot = func() string { return "first" }
+
+			inLeftoverBench(t, budget.Config{Bytes: 1 << 20}, func(t *testing.T, b *leftoverBench, restart func()) {
+				release := make(chan struct{})
+				b.syncFile = func(string) error {
+					<-release
+					return test.syncErr
+				}
+
+				set := b.fail("p", "model").Set // doesn't wait for the disk
+				close(release)
+				synctest.Wait()
+
+				if test.losesMarker {
+					os.Truncate(b.leftoversMarkerOf(set), 0)
+				}
+				currentBoot = func() string { return test.nextBoot }
+				restart()
+
+				if isKept := b.lookup(set.Blob("model")) != nil; isKept != test.isKept {
+					t.Errorf("the file is kept: %t, want %t", isKept, test.isKept)
+				}
+			})
+		})
+	}
 }

@@ -106,7 +106,7 @@ type Store struct {
 
 	ctx     context.Context // cancelled by Close, while holding mu
 	stop    context.CancelFunc
-	wg      sync.WaitGroup // background work: marks, descriptions, reports and cache copies
+	wg      sync.WaitGroup // background work: marks, descriptions, reports, syncs and cache copies
 	filling sync.Mutex     // held while a cache copy is made, so that there is one at a time
 }
 
@@ -258,7 +258,7 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	}
 
 	set := s.leftovers[leftover.SetOf(hash)]
-	if set == nil && leftover.SetOf(hash) != "" { // its marker couldn't be written
+	if set == nil && leftover.SetOf(hash) != "" { // see loadLeftoversLocked
 		return os.Remove(path)
 	}
 
