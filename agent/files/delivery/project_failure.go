@@ -106,8 +106,8 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 }
 
 // listChanges returns the names of the files in kept, the stored changes of a failed task, as far
-// as it can read them. It omits hidden files and caches. omission is the tree's note that some
-// changes weren't stored, if it has one.
+// as it can read them. It omits hidden files, caches, and the files that -out-always delivers.
+// omission is the tree's note that some changes weren't stored, if it has one.
 func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names filetree.NameList, omission string) {
 	content, size, err := r.openKeptTree(ctx, task, kept)
 	if err != nil {
@@ -134,6 +134,13 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 			caches[path.Dir(e.Name)] = true
 		default:
 			written = append(written, e.Name)
+		}
+	}
+
+	// Without the tree of outputs, the worker has failed to collect them.
+	if slices.ContainsFunc(task.Outputs, isTree) {
+		for _, pattern := range task.Origin.Unescaped().OutputsAlways {
+			written = slices.DeleteFunc(written, func(name string) bool { return filetree.Selects(pattern, name) })
 		}
 	}
 

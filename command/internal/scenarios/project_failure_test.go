@@ -13,11 +13,11 @@ import (
 const failingEdit = "edit write,log,failed rm,old fail"
 
 func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
-	for _, flags := range []string{"", "-out-always log"} {
+	for flags, unapplied := range map[string]string{"": `"log", "new", "old"`, "-out-always log": `"new", "old"`} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			p.edit("write,old write,log,passed")
 
-			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], `its changes to "log", "new", "old" weren't applied`)
+			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], "its changes to "+unapplied+" weren't applied")
 			if !strings.Contains(said, "-always") || !strings.HasSuffix(filesBelow(p.top), " old=") {
 				t.Errorf("the command prints %q, and leaves %s", said, filesBelow(p.top))
 			}
@@ -31,6 +31,17 @@ func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
 			p.wantFiles("log=failed")
 		})
 	}
+}
+
+func TestDeliveredReportIsNotCalledUnapplied(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		for _, line := range []string{"map -project -out-always report-* edit write,report-{},failed fail ::: a", "fetch last"} {
+			if got := p.line("%s", line); strings.Contains(got.stderr, "weren't applied") {
+				t.Errorf("%s prints %q, want no note", line, got.stderr)
+			}
+			p.wantFiles("report-a=failed")
+		}
+	})
 }
 
 func TestTaskThatTimesOutKeepsItsChangesOutsideOfProject(t *testing.T) {
