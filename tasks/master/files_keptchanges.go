@@ -26,9 +26,9 @@ func (r *Run) allocKeptChangesLocked() *keptChanges {
 	return extra.keptChanges
 }
 
-// wasCancelledByUserLocked reports whether t was cancelled by a user, rather than by its run's halt
-// condition. Workers can't tell the difference.
-func (t *task) wasCancelledByUserLocked() bool { return t.Stop != 0 && t.run.haltLocked().cause == nil }
+// wasCancelledLocked reports whether t was cancelled, by a user or by its run's halt condition. The
+// master also stops attempts of tasks that go on, and workers can't tell the difference.
+func (t *task) wasCancelledLocked() bool { return t.Stop != 0 }
 
 // keepsChanges reports whether an encoded task returns its changes to a project if it is stopped.
 func keepsChanges(spec []byte) bool {
@@ -36,17 +36,17 @@ func keepsChanges(spec []byte) bool {
 	return err == nil && project.KeepsChanges(&what)
 }
 
-// mayReturnChanges reports whether the changes of a, which a user has cancelled, can still arrive
+// mayReturnChanges reports whether the changes of a, whose task was cancelled, can still arrive
 // from its disconnected worker.
 func (a *attempt) mayReturnChanges() bool {
 	t, w := a.t, a.worker()
 	mayReconnect := w.away() && !w.expelled && !agentEnded(w.dialErr)
-	return mayReconnect && a.started && t.wasCancelledByUserLocked() && a.maySave() && keepsChanges(t.Spec)
+	return mayReconnect && a.started && t.wasCancelledLocked() && a.maySave() && keepsChanges(t.Spec)
 }
 
-// dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless a user has cancelled it.
+// dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless t was cancelled.
 func (t *task) dropUnwantedChangesLocked(o *tasks.Outcome) {
-	if o.Code == tasks.Cancelled && !t.wasCancelledByUserLocked() {
+	if o.Code == tasks.Cancelled && !t.wasCancelledLocked() {
 		o.Outputs = slices.DeleteFunc(o.Outputs, project.IsKeptChanges)
 		o.Temp = slices.DeleteFunc(o.Temp, project.IsKeptChanges)
 	}
@@ -61,7 +61,7 @@ func isBackgroundFetch(o *tasks.Outcome) bool {
 // noteAwaitedChangesLocked records that a cancelled task has stopped, and only its changes remain
 // to be downloaded. It is called when the worker reports project.StoringStep.
 func (t *task) noteAwaitedChangesLocked() {
-	if !t.wasCancelledByUserLocked() {
+	if !t.wasCancelledLocked() {
 		return
 	}
 

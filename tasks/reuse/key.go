@@ -104,6 +104,7 @@ func withoutIncidentals(t tasks.Task) tasks.Task {
 		callee.OwnInputs = nil
 		callee.OwnEnv = nil
 		t.Callee = &callee
+		t.Notes = t.Notes.Without(taskmeta.KeepsChanges) // stored keys have it only for commands
 	}
 	if t.Setup != nil {
 		setup := *t.Setup

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 )
 
@@ -67,6 +68,16 @@ func TestEachFieldIsInKeyOrOmitted(t *testing.T) {
 }
 
 // element returns what a pointer or a slice leads to, and makes it if it is missing.
+func TestKeepingChangesDoesNotChangeKeyOfCall(t *testing.T) {
+	s := &tasks.Submission{Task: tasks.Task{Callee: &tasks.Callee{}}, Options: tasks.Options{Owner: "ann@n1"}}
+	before, _ := Sum(s, nil)
+
+	s.Task.Notes = s.Task.Notes.With(taskmeta.KeepsChanges, "1")
+	if after, err := Sum(s, nil); after != before || err != nil {
+		t.Errorf("Sum = %x, %v; want %x", after, err, before)
+	}
+}
+
 func element(v reflect.Value) reflect.Value {
 	switch v.Kind() {
 	case reflect.Pointer:

@@ -38,6 +38,8 @@ type Plan struct {
 	isAlways bool       // the task has failed, and all its changes are wanted
 	kept     *keptFiles // not nil if those changes come from project.KeptChanges
 	isTemp   bool       // the files are -out-temp files
+
+	hasExited bool // the failed task ended with an exit status or an exception, so its files are whole
 }
 
 // Place maps a result's path in the task's work directory (Name) to a path on this host (Here).

@@ -69,8 +69,8 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 	}
 
 	appliesFailure := p.isAlways && !isCopy
-	if appliesFailure && p.kept != nil && t.Reason != tasks.Exit { // don't download what won't be applied
-		refusal, err := r.refusePart(t)
+	if appliesFailure && p.kept != nil && !p.hasExited { // don't download what won't be applied
+		refusal, err := r.refusePart(t, p)
 		return append(notes, refusal...), err
 	}
 
@@ -86,8 +86,8 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 	if gone := s.kept.failure(t); err == nil && appliesFailure && gone != nil {
 		return notes, fmt.Errorf("%w; note: no changes were applied; hint: download the others with: scagent fetch -always -out-dir DIR %s", gone, t.ID.Short())
 	}
-	if err == nil && appliesFailure && (t.Reason != tasks.Exit || slices.ContainsFunc(s.notes, isPartialNote)) {
-		refusal, err := r.refusePart(t)
+	if err == nil && appliesFailure && (!p.hasExited || slices.ContainsFunc(s.notes, isPartialNote)) {
+		refusal, err := r.refusePart(t, p)
 		return slices.Concat(notes, slices.DeleteFunc(s.notes, isPartialNote), refusal), err
 	}
 

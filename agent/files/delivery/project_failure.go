@@ -43,13 +43,18 @@ func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus, p *Plan
 	t.Outputs = slices.DeleteFunc(t.Outputs, isKeptChanges)
 	t.KeptChanges = nil
 
+	// A call also fails if its results are incomplete, but the worker then keeps no changes. With
+	// -always, the tree of such results says that it is partial.
+	hasRaised := t.Reason == tasks.Failed && t.Kind.ReturnsValue() && (kept != nil || t.Origin.Always)
+	p.hasExited = t.Reason == tasks.Exit || hasRaised
+
 	switch {
-	case kept == nil && t.Reason == tasks.Failed: // the program itself succeeded, so the worker collected its changes
-		p.isAlways = r.cfg.Always && r.isFetch()
-	case kept == nil:
-		p.isAlways = t.Origin.Always && t.Reason == tasks.Exit
+	case kept == nil && p.hasExited:
+		p.isAlways = t.Origin.Always
+	case kept == nil: // with the reason Failed, the program itself succeeded, so the worker collected its changes
+		p.isAlways = t.Reason == tasks.Failed && r.cfg.Always && r.isFetch()
 	case !r.cfg.Always:
-		r.noteKeptChanges(ctx, t, kept)
+		r.noteKeptChanges(ctx, t, kept, p.hasExited)
 	default:
 		p.isAlways = true
 		p.kept = &keptFiles{returned: t.Outputs}
@@ -66,7 +71,7 @@ func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus, p *Plan
 
 // noteKeptChanges prepares a note that the changes of a failed task weren't applied. There is only
 // one such note per job, and takeKeptNote returns it.
-func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept *api.OutputStatus) {
+func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept *api.OutputStatus, hasExited bool) {
 	if r.keptNote != nil {
 		return
 	}
@@ -80,13 +85,13 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	}
 
 	fetch := "scagent fetch -always " + r.shownID(t).Short()
-	if omission != "" || t.Reason != tasks.Exit {
+	if omission != "" || !hasExited {
 		fetch = "scagent fetch -always -out-dir DIR " + r.shownID(t).Short()
 	}
 
 	ways := "to apply changes even if a task fails, add -always"
 	switch {
-	case r.cfg.Followed.EndsWithCommand && t.Reason != tasks.Exit: // -always would not apply them
+	case r.cfg.Followed.EndsWithCommand && (!hasExited || t.Kind.ReturnsValue()): // -always wouldn't apply them, and the Python and Node.js packages lack it
 		ways = "to download files even if a task fails, list them with -out-always"
 	case r.cfg.Followed.EndsWithCommand:
 	default:
@@ -183,15 +188,15 @@ func (r *Receiver) takeKeptNote() []note.Note {
 
 // refusePart explains why the changes of a failed task, which may be incomplete, weren't applied to
 // the project. The explanation is an error for scagent fetch, and a note otherwise.
-func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
+func (r *Receiver) refusePart(t *api.TaskStatus, p Plan) ([]note.Note, error) {
 	why := "only some of them were kept"
-	switch t.Reason {
-	case tasks.Exit:
-	case tasks.Failed:
+	switch {
+	case p.hasExited:
+	case t.Reason == tasks.Failed:
 		why = "its results are incomplete"
-	case tasks.Timeout:
+	case t.Reason == tasks.Timeout:
 		why = "it timed out"
-	case tasks.Cancelled:
+	case t.Reason == tasks.Cancelled:
 		why = "it was cancelled"
 	default:
 		why = "it was killed"

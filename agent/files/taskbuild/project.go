@@ -31,7 +31,7 @@ type Project struct {
 	MaxBytes int64 // the size limit, or 0 for the default
 	Outputs  []fs.FileInfo
 
-	// KeepsChanges makes a failed command return its changes, so that they can be fetched later
+	// KeepsChanges makes a failed task return its changes, so that they can be fetched later
 	// (see project.KeptChanges).
 	KeepsChanges bool
 
@@ -65,7 +65,7 @@ func (b *Builder) readProject() (err error) {
 		project.SetMaxBytes(&b.Task, b.Project.MaxBytes)
 	}
 
-	if b.Project.KeepsChanges && b.Task.Callee == nil {
+	if b.Project.KeepsChanges {
 		project.KeepChanges(&b.Task)
 	}
 

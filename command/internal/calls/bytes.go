@@ -56,11 +56,12 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 		answer.Held = &opaque.Held{Task: t.ID, Blob: t.Temp[i].Blob, Size: t.Temp[i].Size, Holder: t.WorkerID}
 	}
 
-	if slices.ContainsFunc(t.Outputs, isOwnFile) {
+	// The changes that a failed call has kept aren't downloaded, but they get a note.
+	if hasFiles := slices.ContainsFunc(t.Outputs, isOwnFile); hasFiles || t.KeptChanges != nil {
 		s.project.disk.Lock()
 		defer s.project.disk.Unlock()
 
-		answer.Wrote = s.options.HasProject()
+		answer.Wrote = hasFiles && s.options.HasProject()
 		s.results.write(ctx, t, answer)
 		s.ledger.finish(index, answer)
 		return

@@ -32,15 +32,21 @@ func TestCancelledTaskKeepsItsChanges(t *testing.T) {
 	})
 }
 
-func TestKilledAndHaltedTasksKeepNoChanges(t *testing.T) {
+func TestHaltedTaskKeepsItsChanges(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.cancelAfterStart("-kill", "write,model,saved")
-		p.line("fetch -always -out-dir peek last")
-
 		p.line("map -project -halt now,fail=1 edit {1} {2} ::: write,model,saved sleep,5s :::+ hang fail")
 		if got := p.line("status last"); !strings.Contains(got.stdout, "1 cancelled") {
 			t.Errorf("status prints %+v, want a cancelled task", got)
 		}
+
+		p.run(0, "fetch -always -out-dir peek last")
+		p.wantFiles("peek/model=saved")
+	})
+}
+
+func TestKilledTaskKeepsNoChanges(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.cancelAfterStart("-kill", "write,model,saved")
 		p.line("fetch -always -out-dir peek last")
 
 		if got := filesBelow(p.top); strings.Contains(got, "model") {

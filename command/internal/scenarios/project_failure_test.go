@@ -56,6 +56,26 @@ func TestTaskThatTimesOutKeepsItsChangesOutsideOfProject(t *testing.T) {
 	}
 }
 
+func TestCallThatRaisesIsLikeFailedCommand(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,f.py")
+		call := func(flags, steps string) answer {
+			return p.scagent(append(strings.Fields("map -project -py f.py:f -interpreter fake "+flags), ":::", steps)...)
+		}
+
+		if got := call("", "write,model,saved raise"); !strings.Contains(got.stderr, `"model" weren't applied`) {
+			t.Errorf("map prints %q, want a note on the model", got.stderr)
+		}
+		p.wantFiles("f.py=")
+
+		p.run(0, "fetch -always last")
+		p.wantFiles("f.py= model=saved")
+
+		call("-always", "write,model,better raise")
+		p.wantFiles("f.py= model=better")
+	})
+}
+
 func TestKeptChangesAreNoOutputs(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,old")

@@ -114,6 +114,8 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 		case "hang":
 			<-ctx.Done()
 			return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
+		case "raise":
+			return tasks.Outcome{Code: tasks.Failed, Fault: tasks.FaultTask, Text: "ValueError"}
 		case "list":
 			fmt.Fprintln(a.Stdout, "["+filesBelow(spec.Dir)+"]")
 		default:

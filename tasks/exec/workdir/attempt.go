@@ -338,13 +338,13 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 		return
 	}
 
-	changes := d.keepChanges(ctx, a, out.Code) // first, because collecting outputs moves files away
+	changes := d.keepChanges(ctx, a, out.Code, d.Collect) // first, because collecting outputs moves files away
 	collectInto(ctx, a, out, d.Collect)
 	out.Outputs = append(out.Outputs, changes.Files...)
 	out.Temp = append(out.Temp, changes.Temp...)
 }
 
-func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context, *tasks.Attempt) (Collected, error)) {
+func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect collectFunc) {
 	if !hasResults(a.Task, out.Code) {
 		return
 	}

@@ -16,7 +16,16 @@ import (
 
 // appliesAlways reports whether a failed program's changes are returned as if it had succeeded
 // (Task.Always).
-func appliesAlways(t *tasks.Task, code tasks.Code) bool { return t.Always && code == tasks.Exit }
+func appliesAlways(t *tasks.Task, code tasks.Code) bool { return t.Always && hasExited(t, code) }
+
+// hasExited reports whether a program has failed by its own choice: a command with an exit status,
+// or a function call with an exception.
+func hasExited(t *tasks.Task, code tasks.Code) bool {
+	return code == tasks.Exit || code == tasks.Failed && t.Callee != nil
+}
+
+// collectFunc collects the outputs of an attempt, as Dir.Collect does.
+type collectFunc func(context.Context, *tasks.Attempt) (Collected, error)
 
 // afterFailure returns a copy of the attempt with the output patterns that apply after the program
 // has failed. Temporary outputs are never collected then. In a project, only Task.OutputsAlways
@@ -42,14 +51,14 @@ func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 // keepChanges packs a project's changes into the output project.KeptChanges, if the program changed
 // something and then failed or was stopped. If that fails, the output only contains the error, so
 // that the program's own failure remains the outcome.
-func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code) Collected {
+func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code, collect collectFunc) Collected {
 	if !project.KeepsChanges(a.Task) || appliesAlways(a.Task, code) {
 		return Collected{}
 	}
 
-	switch code {
-	case tasks.Exit, tasks.Signalled:
-	case tasks.Timeout, tasks.Cancelled: // ctx has ended too
+	switch {
+	case hasExited(a.Task, code), code == tasks.Signalled:
+	case code == tasks.Timeout, code == tasks.Cancelled: // ctx has ended too
 		if !wantsSavedFiles(ctx, a) {
 			return Collected{}
 		}
@@ -73,13 +82,13 @@ func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code
 		d.beforeKeeping = nil
 	}()
 
-	got, err := d.Collect(ctx, afterFailure(a, true))
+	got, err := collect(ctx, afterFailure(a, true))
 	if err != nil && ctx.Err() == nil { // the disk is probably full
 		if d.cfg.Projects != nil {
 			d.cfg.Projects.ballast.drop()
 		}
 		d.keeping.packedBytes = 0
-		got, err = d.Collect(ctx, afterFailure(a, true))
+		got, err = collect(ctx, afterFailure(a, true))
 	}
 	if err != nil {
 		lost := filetree.OnlyPartialNote(fmt.Sprintf("the task's changes couldn't be stored: %v", err))

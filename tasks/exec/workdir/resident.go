@@ -210,7 +210,11 @@ func openAsAgent(open opener) opener {
 // calls need the shared ones.
 func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	if r.project != nil {
+		kept := r.dir.keepChanges(ctx, a, out.Code, r.collectChanges)
 		collectInto(ctx, a, out, r.collectProject)
+		out.Outputs = append(out.Outputs, kept.Files...)
+		out.Temp = append(out.Temp, kept.Temp...)
+
 		if out.Code == tasks.OK {
 			r.project.ofLoad = nil
 		}
@@ -248,6 +252,8 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 	if a.Task.Project != nil {
 		copies.view.View = View{Shown: r.dir.view.Shown, Sub: r.dir.view.Sub}
 		copies.baseline = r.project.baseline
+		copies.keeping = r.dir.keeping
+		copies.beforeKeeping = r.dir.beforeKeeping
 	}
 	return copies.Collect(ctx, a)
 }

@@ -129,22 +129,28 @@ func (p *residentProject) results() ([]changes.Change, error) {
 	return slices.DeleteFunc(found, func(c changes.Change) bool { return opaque.IsPackageFile(c.Name) }), err
 }
 
-// collectProject collects the changes that a call has made to its project, and then its result
-// file, if it wrote one.
-func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (got Collected, err error) {
+// collectChanges collects the changes that a call has made to its project.
+func (r *Resident) collectChanges(ctx context.Context, a *tasks.Attempt) (got Collected, err error) {
 	p := r.project
 	if p.baseline.found, err = p.results(); err != nil {
 		return got, internal("find the changed files", err)
 	}
 
-	if len(p.baseline.found)+len(a.Task.CollectedOutputs()) > 0 {
-		if got, err = r.collect(ctx, forProject(a, true)); err != nil {
-			return got, err
-		}
+	if len(p.baseline.found)+len(a.Task.CollectedOutputs()) == 0 {
+		return got, nil
+	}
+	return r.collect(ctx, forProject(a, true))
+}
+
+// collectProject collects a call's changes, and then its result file, if it wrote one.
+func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (Collected, error) {
+	got, err := r.collectChanges(ctx, a)
+	if err != nil {
+		return got, err
 	}
 
 	plain := withoutProject(a)
-	if len(p.baseline.found) > 0 {
+	if len(r.project.baseline.found) > 0 {
 		opaque.ForbidHold(plain.Task) // a lost value would be recomputed, which would repeat the changes
 	}
 

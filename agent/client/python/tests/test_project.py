@@ -109,11 +109,13 @@ class FilesTest(ProjectCase):
         )
 
     def test_call_that_raises_changes_nothing(self) -> None:
-        self.check("""
+        output = self.output("""
             with start() as pool:
                 assert pool.submit(lambda: write("data") / 0).exception()
                 print(read("data"), pool.submit(read, "data").result())
-        """, "1 1\n")
+        """)
+        self.assertIn("1 1", output.splitlines())
+        self.assertIn("""its changes to "data" weren't applied""", output)
 
     def test_conflict_is_the_exception_of_its_call(self) -> None:
         self.check("""
