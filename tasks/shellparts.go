@@ -15,6 +15,9 @@ type ShellPart struct {
 	// IsValue says that Text is a literal value, which the shell must pass on unchanged. Otherwise,
 	// Text is shell syntax.
 	IsValue bool
+	// Before and After are syntax around a value that only sh gets. For a value inside double
+	// quotes, each is a double quote, because single quotes protect nothing there.
+	Before, After string
 }
 
 // SetShell builds t.Shell from parts, quoting the values for sh. It also records where the values
@@ -25,13 +28,21 @@ func (t *Task) SetShell(parts []ShellPart) {
 	var ranges []string
 	for _, p := range parts {
 		if !p.IsValue || isPlainInAllShells(p.Text) {
-			line.WriteString(p.Text)
+			line.WriteString(p.Before + p.Text + p.After)
 			continue
 		}
 
+		line.WriteString(p.Before)
 		start := line.Len()
 		line.WriteString(QuoteWord(p.Text))
-		ranges = append(ranges, fmt.Sprintf("%d-%d", start, line.Len()))
+
+		// The lengths of Before and After follow the range, where release 12 ignores them.
+		field := fmt.Sprintf("%d-%d", start, line.Len())
+		if p.Before != "" || p.After != "" {
+			field += fmt.Sprintf("+%d+%d", len(p.Before), len(p.After))
+		}
+		ranges = append(ranges, field)
+		line.WriteString(p.After)
 	}
 	t.Shell = line.String()
 
@@ -60,10 +71,11 @@ func (t *Task) ShellParts() ([]ShellPart, error) {
 	var parts []ShellPart
 	done := 0
 	for field := range strings.FieldsSeq(t.Notes[taskmeta.ShellValues]) {
-		var start, end int
-		_, err := fmt.Sscanf(field, "%d-%d", &start, &end)
+		var start, end, before, after int
+		n, _ := fmt.Sscanf(field, "%d-%d+%d+%d", &start, &end, &before, &after) // the last two are optional
 		isInOrder := done <= start && start < end && end <= len(t.Shell)
-		if err != nil || !isInOrder {
+		hasRoom := 0 <= before && before <= start-done && 0 <= after && after <= len(t.Shell)-end
+		if n < 2 || !isInOrder || !hasRoom {
 			return nil, errStaleValues
 		}
 
@@ -73,8 +85,9 @@ func (t *Task) ShellParts() ([]ShellPart, error) {
 			return nil, errStaleValues
 		}
 
-		parts = append(parts, ShellPart{Text: t.Shell[done:start]}, ShellPart{Text: value, IsValue: true})
-		done = end
+		part := ShellPart{Text: value, IsValue: true, Before: t.Shell[start-before : start], After: t.Shell[end : end+after]}
+		parts = append(parts, ShellPart{Text: t.Shell[done : start-before]}, part)
+		done = end + after
 	}
 	return append(parts, ShellPart{Text: t.Shell[done:]}), nil
 }

@@ -23,6 +23,19 @@ func TestShellValuesComeBackWithoutQuotes(t *testing.T) {
 	}
 }
 
+func TestSyntaxForShIsKeptApartFromText(t *testing.T) {
+	parts := []ShellPart{{Text: `echo "to `}, {Text: "a b", IsValue: true, Before: `"`, After: `"`}, {Text: `"`}}
+
+	var task Task
+	task.SetShell(parts)
+	if want := `echo "to "'a b'""`; task.Shell != want {
+		t.Errorf("SetShell gives %s, want %s", task.Shell, want)
+	}
+	if got, err := task.ShellParts(); err != nil || !slices.Equal(got, parts) {
+		t.Errorf("ShellParts() = %v, %v; want %v", got, err, parts)
+	}
+}
+
 func TestPlainShellValuesNeedNoNote(t *testing.T) {
 	var task Task
 	task.SetShell([]ShellPart{{Text: "gzip "}, {Text: "dir/a-1.txt", IsValue: true}})

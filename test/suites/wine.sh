@@ -117,7 +117,7 @@ until_true to_linux submit -- true
 step shell lines
 expect 'double quotes arrive as typed' '"a b" '"'c'" to_windows submit -shell "echo \"a b\" 'c'"
 expect 'an operator in an input is text' '"x&echo injected"' to_windows map -shell 'echo {}' ::: 'x&echo injected'
-expect 'also between typed quotes, after a warning' 'scagent: *inside quotes*"to x&echo injected"' to_windows map -shell 'echo "to {}"' ::: 'x&echo injected'
+expect 'also between typed quotes' '"to x&echo injected"' to_windows map -shell 'echo "to {}"' ::: 'x&echo injected'
 expect 'a percent sign in an input is text' '"a%20b%20c"' to_windows map -shell 'echo {}' ::: 'a%20b%20c'
 expect 'an input is one argument of a program' '*unknown command "a \\"b\\" &c\\\\"*' to_windows map -shell 'C:\scagent.exe {}' ::: 'a "b" &c\'
 expect 'a quote that would end the word is rejected' '*would misread*' to_windows map -shell 'echo {}' ::: 'x"&echo injected'

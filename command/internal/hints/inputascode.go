@@ -2,14 +2,12 @@ package hints
 
 import (
 	"cmp"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/shell"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // WarnOfInputAsCode prints a warning if a shell would read the inputs as a part of its script.
@@ -17,39 +15,27 @@ func WarnOfInputAsCode(parser *replacement.Parser, o *jobflags.Program, note fun
 	switch {
 	case o.Shell == "":
 		warnOfInputInScript(parser, o.Operands, note)
-	case shell.QuotesPlaceholder(markInputs(parser, o.Shell)):
-		note("-shell has a placeholder inside quotes, where an input such as $(…) can run as code; " +
-			"hint: map quotes each input for you, so remove the quotes, or move the placeholder out of them")
+	case shell.ReparsesPlaceholder(markInputs(parser, o.Shell)):
+		note("-shell has a placeholder in the script of another shell, where an input such as $(…) can run as code; " + hintOfArgument(parser))
 	case shell.ComputesPlaceholder(markInputs(parser, o.Shell)):
 		note("-shell has a placeholder in arithmetic, where an input such as $(…) can run as code; " +
 			"hint: unless all inputs are numbers, use expr, as in: $(expr {} + 1)")
 	}
 }
 
-var (
-	shells     = []string{"sh", "ash", "bash", "dash", "ksh", "zsh"}
-	scriptFlag = text.MustCompile(`^-[a-z]*c[a-z]*$`)
-)
-
 // warnOfInputInScript prints a warning if a command puts its input into the script of sh -c. Inputs get no quotes there.
 func warnOfInputInScript(parser *replacement.Parser, command []string, note func(string)) {
-	at := slices.IndexFunc(command, func(word string) bool { return slices.Contains(shells, path.Base(word)) })
-	if at < 0 {
-		return
-	}
+	name, script := shell.ScriptIn(command)
+	script = markInputs(parser, script)
 
-	args := command[at+1:]
-	flag := slices.IndexFunc(args, scriptFlag.MatchString)
-	if flag < 0 || flag+1 == len(args) {
-		return
-	}
-
-	script := markInputs(parser, args[flag+1])
 	inputIsScript := script == shell.Placeholder // the inputs are meant as commands
 	if strings.Contains(script, shell.Placeholder) && !inputIsScript {
-		note("the " + path.Base(command[at]) + " -c script has a placeholder, so an input such as $(…) can run as code, even in quotes; " +
-			`hint: pass the input as an argument, as in: sh -c 'echo "$1"' sh ` + cmp.Or(parser.Whole, "{}"))
+		note("the " + name + " -c script has a placeholder, so an input such as $(…) can run as code, even in quotes; " + hintOfArgument(parser))
 	}
+}
+
+func hintOfArgument(parser *replacement.Parser) string {
+	return `hint: pass the input as an argument, as in: sh -c 'echo "$1"' sh ` + cmp.Or(parser.Whole, "{}")
 }
 
 // markInputs returns text with each replacement string changed to shell.Placeholder. {#} and {%}

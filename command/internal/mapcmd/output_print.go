@@ -67,6 +67,9 @@ func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate, inputs it
 		if skip, _ := log.skipOrNumber(&in); skip || isReused() {
 			continue
 		}
+		if err = template.checkPlaces(&in); err != nil {
+			break
+		}
 		if _, err := out.Out.WriteString(oneLine(template, &in) + "\n"); err != nil {
 			break // flush returns the same error
 		}

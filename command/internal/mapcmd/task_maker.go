@@ -69,6 +69,10 @@ func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 		return nil, errors.New("the input isn't valid UTF-8, which -file requires; hint: upload the script with -in instead")
 	}
 
+	if err := m.template.checkPlaces(in); err != nil {
+		return nil, err
+	}
+
 	t := m.template.task(in)
 	if t.UsesSlot && strings.Contains(in.Text, tasks.SlotMark) {
 		t.KeepSlotMarks(m.template.withDirAndEnv(&m.o.each, in), m.template.withDirAndEnv(&m.o.each, in.WithMaskedSlotMarks()))

@@ -30,7 +30,8 @@ type taskTemplate struct {
 	asText  bool               // inputs of functions are strings
 	width   int                // how many numbered values an input has
 
-	bashSyntax []string // the bash syntax that the -shell line uses, ignoring its inputs
+	bashSyntax []string            // the bash syntax that the -shell line uses, ignoring its inputs
+	places     map[int]shell.Place // of the replacement strings in the -shell line, by their index in it
 
 	unappended bool // the input isn't appended, only because -env or -dir uses it
 }
@@ -72,7 +73,10 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 		p.words = append(p.words, replacement.Word{{Of: allValues}})
 	}
 
-	t.Shell = p.lineWithoutInputs()
+	if t.Shell != "" {
+		t.Shell = p.lineWithoutInputs()
+		p.places = placesIn(p.words[0])
+	}
 	p.bashSyntax = programs.BashSyntax(&t)
 
 	sample := p.withDirAndEnv(&o.each, sampleInput(p.width, 1, 1))
@@ -98,7 +102,7 @@ func (p *taskTemplate) filled(in *replacement.Input) *tasks.Task {
 	t := p.common
 	switch {
 	case t.Shell != "":
-		t.SetShell(shellParts(p.words[0], in))
+		t.SetShell(p.shellParts(in))
 	case p.name != "":
 		t.Args = p.args(in)
 	case t.Kind == tasks.File:
@@ -123,16 +127,7 @@ func (p *taskTemplate) lineWithoutInputs() string {
 	if p.common.Shell == "" {
 		return ""
 	}
-
-	var line strings.Builder
-	for _, part := range p.words[0] {
-		if part.Of == nil {
-			line.WriteString(part.Text)
-		} else {
-			line.WriteString(shell.Placeholder)
-		}
-	}
-	return line.String()
+	return strings.Join(textsAround(p.words[0]), shell.Placeholder)
 }
 
 // arguments returns the words of a command, or the arguments of a file.
@@ -142,27 +137,6 @@ func (p *taskTemplate) arguments(in *replacement.Input) []string {
 		all = append(all, w.Arguments(in)...)
 	}
 	return all
-}
-
-// shellParts returns the parts of the -shell line for an input. The slot number isn't marked as a
-// value, so that it is left unquoted and works in $(({%} - 1)).
-func shellParts(line replacement.Word, in *replacement.Input) []tasks.ShellPart {
-	parts := make([]tasks.ShellPart, 0, len(line))
-	for _, p := range line {
-		if p.Of == nil {
-			parts = append(parts, tasks.ShellPart{Text: p.Text})
-			continue
-		}
-
-		for i, value := range p.Of(in) {
-			if i > 0 {
-				parts = append(parts, tasks.ShellPart{Text: " "})
-			}
-			isSlot := value == tasks.SlotMark && p.IsSlot()
-			parts = append(parts, tasks.ShellPart{Text: value, IsValue: !isSlot})
-		}
-	}
-	return parts
 }
 
 // args returns the arguments of a function.

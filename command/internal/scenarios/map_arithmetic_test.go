@@ -16,7 +16,7 @@ func TestInputInArithmeticGetsWarning(t *testing.T) {
 		`echo $(($(wc -l <{}) + 1))`:   "",
 		`echo $(({#} * (1 + 2))) {}`:   "",
 		"echo $((1 << 2))\necho {}":    "",
-		`echo "$((1 + 2)) and {} too"`: "inside quotes",
+		`echo "$((1 + 2)) and {} too"`: "",
 	} {
 		t.Run(line, func(t *testing.T) {
 			_, said := cmdtest.DryRunOf(t, strings.NewReader("1\n"), "-shell", line)

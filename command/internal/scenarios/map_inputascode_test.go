@@ -12,30 +12,23 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
-func TestReplacementInQuotesGetsWarning(t *testing.T) {
+func TestReplacementInScriptOfShellLineGetsWarning(t *testing.T) {
 	for line, warns := range map[string]bool{
-		`echo "{}"`:                       true,
-		`echo 'a {/.} b'`:                 true,
-		`echo "{//}"`:                     true,
-		`echo "it's {2}"`:                 true,
-		`echo "{name.}"`:                  true,
-		`echo "\"{}"`:                     true,
-		`echo \{}`:                        true,
-		"echo `cat {}`":                   true,
-		`echo "$(cat "{}")"`:              true,
-		`echo "$(date) {}"`:               true,
-		"cat <<END\n{}\nEND":              true,
-		`echo {}`:                         false,
-		`echo "a "{}' b'`:                 false,
-		`echo \"{}\"`:                     false,
-		`echo "$(cat {})"`:                false,
-		`echo "task {#}, slot {%}" {}`:    false,
-		`awk '{print}' "${x}" {}`:         false,
-		"# it's safe\necho {}":            false,
-		"cat <<'END'\nit's\nEND\necho {}": false,
+		`sh -c "cat {}"`:                   true,
+		`cd /; env bash -ec 'cat {name.}'`: true,
+		`eval cat {2}`:                     true,
+		`ssh host "cat {}"`:                true,
+		"sh <<'END'\ncat {}\nEND":          true,
+		`sh -c 'cat "$1"' sh "{}"`:         false,
+		`sh -c "echo {#}" {}`:              false,
+		`bash run.sh "{}"`:                 false,
+		`ssh "{}" uptime`:                  false,
+		`eval "{}"`:                        false,
+		`echo "{}"`:                        false,
+		"cat <<END\n{}\nEND":               false,
 	} {
 		_, said := cmdtest.DryRunOf(t, strings.NewReader("name\tsize\na\t1\n"), "-header", "-shell", line)
-		if got := strings.Contains(said, "inside quotes"); got != warns {
+		if got := strings.Contains(said, "can run as code"); got != warns {
 			t.Errorf("map -shell %q says %q, want a warning: %t", line, said, warns)
 		}
 	}

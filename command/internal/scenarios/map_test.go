@@ -264,6 +264,6 @@ func TestWorkerCanFindInputsInShellLine(t *testing.T) {
 		return tasks.Outcome{}
 	})
 
-	want := "[{echo 'x&y'  false} {x&y true} { false}] <nil>\n"
+	want := "[{echo 'x&y'  false  } {x&y true  } { false  }] <nil>\n"
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-dir", `C:\data`, "-shell", "echo 'x&y' {}", ":::", "x&y"}, 0, want, "")
 }

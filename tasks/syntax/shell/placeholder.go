@@ -1,32 +1,80 @@
 package shell
 
 import (
+	"path"
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// QuotesPlaceholder reports whether Placeholder appears in line at a place where single quotes
-// around it would not protect it: inside quotes, backquotes or a here-document, or after a
-// backslash. Quoting starts afresh inside each $(…).
-func QuotesPlaceholder(line string) bool {
+// shells lists the programs that run the script after -c, or else their standard input.
+var shells = []string{"sh", "ash", "bash", "dash", "ksh", "zsh"}
+
+var scriptFlag = text.MustCompile(`^-[a-z]*c[a-z]*$`)
+
+// ScriptIn finds a call such as sh -c SCRIPT in the words of a command. It returns empty strings if
+// there is none.
+func ScriptIn(command []string) (shell, script string) {
+	at := slices.IndexFunc(command, isShell)
+	if at < 0 {
+		return "", ""
+	}
+
+	args := command[at+1:]
+	flag := slices.IndexFunc(args, scriptFlag.MatchString)
+	if flag < 0 || flag+1 == len(args) {
+		return "", ""
+	}
+	return path.Base(command[at]), args[flag+1]
+}
+
+func isShell(word string) bool { return slices.Contains(shells, path.Base(word)) }
+
+// ReparsesPlaceholder reports whether line seems to make Placeholder part of another shell's script,
+// through sh -c, eval, ssh or a here-document. A script that is only Placeholder doesn't count,
+// because the inputs are then meant as commands.
+func ReparsesPlaceholder(line string) bool {
 	s := parse(line)
 	return s.has(func(n syntax.Node) bool {
-		switch n := n.(type) {
-		case *syntax.SglQuoted:
-			return strings.Contains(n.Value, Placeholder)
-		case *syntax.DblQuoted:
-			return hasOwnPlaceholder(n)
-		case *syntax.CmdSubst:
-			return n.Backquotes && strings.Contains(s.source(n), Placeholder)
-		case *syntax.Redirect:
-			return n.Hdoc != nil && strings.Contains(s.source(n.Hdoc), Placeholder)
-		case *syntax.Lit:
-			return strings.Contains(strings.ReplaceAll(n.Value, `\\`, ""), `\`+Placeholder)
+		statement, isStatement := n.(*syntax.Stmt)
+		if !isStatement {
+			return false
 		}
-		return false
+
+		script := s.scriptOf(statement)
+		return strings.Contains(script, Placeholder) && script != Placeholder
 	})
+}
+
+// scriptOf returns the text that a statement hands to another shell, or "".
+func (s script) scriptOf(statement *syntax.Stmt) string {
+	call, isCall := statement.Cmd.(*syntax.CallExpr)
+	if !isCall || len(call.Args) == 0 {
+		return ""
+	}
+
+	var words []string
+	for _, arg := range call.Args {
+		words = append(words, unquoted(arg.Parts))
+	}
+	_, script := ScriptIn(words)
+
+	switch {
+	case words[0] == "eval":
+		return strings.Join(words[1:], " ")
+	case words[0] == "ssh" && len(words) > 2:
+		script = words[len(words)-1] // the others may be options or the host
+	}
+
+	for _, r := range statement.Redirs {
+		if r.Hdoc != nil && (words[0] == "ssh" || isShell(words[0])) {
+			script += s.source(r.Hdoc)
+		}
+	}
+	return script
 }
 
 // ComputesPlaceholder reports whether Placeholder appears in an arithmetic context in line, where

@@ -134,7 +134,8 @@ func FuzzLine(f *testing.F) {
 		Programs(line)
 		Commands(line)
 		Paths(line)
-		QuotesPlaceholder(line)
+		Places(strings.Split(line, "{}"))
+		ReparsesPlaceholder(line)
 		ComputesPlaceholder(line)
 		MisreadByBash3(line)
 
