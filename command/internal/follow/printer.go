@@ -39,8 +39,8 @@ type Format struct {
 	Group      bool // print a task's output when it ends, and only its final attempt's
 	Continues  bool // a new attempt continues from a checkpoint, so its output is expected to differ
 
-	// IsExact says that a program may rely on standard output being that of one attempt. If an
-	// attempt's output is replaced and can't be taken back, Streams.MixedOutput reports that.
+	// IsExact says that a program may rely on standard output having nothing of a lost attempt. If
+	// such output differs from the next attempt's and can't be taken back, Streams.MixedOutput reports that.
 	IsExact bool
 	isRaw   bool // the output is printed unchanged
 

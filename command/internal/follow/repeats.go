@@ -65,7 +65,7 @@ func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
 		p.expectRepeat(label, e)
 	case e.Type == api.StreamAgain:
 		p.settle(label, e)
-		p.forget(e.Index)
+		p.keepPrinted(e.Index)
 		p.s.noteTurn(p.newest.turnText(label, e))
 		p.inner.Event(label, e)
 	case e.Type == api.StreamResult:
@@ -254,6 +254,14 @@ func (p *repeatFilter) print(label string, stream *printedStream, e *api.StreamE
 	stream.printed.add(e.DataBase64)
 	stream.hasLine = stream.hasLine || slices.Contains(e.DataBase64, '\n')
 	p.inner.Event(label, e)
+}
+
+// keepPrinted leaves the output of a failed attempt in place, whatever happens to later attempts.
+func (p *repeatFilter) keepPrinted(index int) {
+	if t := p.tasks[index]; t != nil {
+		p.s.stdout.keptBytes += t.streams[StreamIndex(Stdout)].printed.size
+	}
+	p.forget(index)
 }
 
 // forget drops what is known about the output of a task.

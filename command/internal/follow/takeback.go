@@ -25,9 +25,9 @@ const (
 
 // stdoutTarget is what standard output is connected to.
 type stdoutTarget struct {
-	kind       stdoutKind
-	file       *os.File
-	startBytes int64 // the size of a regular file before the command wrote to it
+	kind      stdoutKind
+	file      *os.File
+	keptBytes int64 // the size of a regular file before the command wrote to it, plus the output of failed attempts
 }
 
 func stdoutTargetOf(e *cmdutil.Env) stdoutTarget {
@@ -43,7 +43,7 @@ func stdoutTargetOf(e *cmdutil.Env) stdoutTarget {
 	}
 
 	if info.Mode().IsRegular() {
-		return stdoutTarget{kind: ownFile, file: out, startBytes: info.Size()}
+		return stdoutTarget{kind: ownFile, file: out, keptBytes: info.Size()}
 	}
 	return stdoutTarget{kind: forProgram}
 }
@@ -56,16 +56,16 @@ func (s *Streams) takeBack(bytes int64) bool {
 		return false
 	}
 
-	end := t.startBytes + bytes
+	end := t.keptBytes + bytes
 	offset, _ := t.file.Seek(0, io.SeekCurrent)
 	if info, err := t.file.Stat(); err != nil || info.Size() != end || offset != end {
 		return false
 	}
 
-	if err := t.file.Truncate(t.startBytes); err != nil {
+	if err := t.file.Truncate(t.keptBytes); err != nil {
 		return false
 	}
-	_, err := t.file.Seek(t.startBytes, io.SeekStart)
+	_, err := t.file.Seek(t.keptBytes, io.SeekStart)
 	return err == nil
 }
 

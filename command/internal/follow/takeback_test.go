@@ -53,6 +53,31 @@ func TestFileGetsOnlyTheLastAttempt(t *testing.T) {
 	}
 }
 
+func TestLostAttemptIsReplacedAfterAFailedOne(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+
+	s := NewStreams(&cmdutil.Env{Stdout: f, Stderr: io.Discard, Getenv: func(string) string { return "" }})
+	p := NewPrinter(Format{IsExact: true, Retries: true}, s)
+	for _, e := range []api.StreamEvent{
+		{Type: api.StreamOutput, Attempt: 1, Stream: Stdout, DataBase64: []byte("failed\n")},
+		{Type: api.StreamAgain, Attempt: 2, Failed: true},
+		{Type: api.StreamOutput, Attempt: 2, Stream: Stdout, DataBase64: []byte("lost\n")},
+		{Type: api.StreamAgain, Attempt: 3},
+		{Type: api.StreamOutput, Attempt: 3, Stream: Stdout, DataBase64: []byte("done\n")},
+	} {
+		p.Event("n1", &e)
+	}
+	s.Flush()
+
+	if got, _ := os.ReadFile(f.Name()); string(got) != "failed\ndone\n" || s.MixedOutput() != nil {
+		t.Errorf("the file has %q, with the error %v", got, s.MixedOutput())
+	}
+}
+
 func TestMixedOutputInAPipeIsAnErrorUnlessItIsALog(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {

@@ -158,7 +158,7 @@ func (a *attachment) newPrinter() follow.Printer {
 		log.Printer = follow.NewPrinter(follow.Format{JSONStream: true}, a.Out)
 		return log
 	case a.IsList && o.Lines:
-		format := follow.Format{Advice: "to see only each task's final attempt, attach without -lb", IsExact: !a.Submitted.Retries && !a.Submitted.Checkpoints}
+		format := follow.Format{Advice: "to see only each task's final attempt, attach without -lb", IsExact: !a.Submitted.Checkpoints}
 		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(a.Out, false, false), a.Out, format)
 		return log
 	case a.IsList && !o.JSON:

@@ -61,7 +61,7 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return nil, Receive(ctx, e, w.Receiver, event)
 	}
 
-	w.Printer = follow.NewPrinter(follow.Format{JSON: o.JSON, Several: w.Several, Color: e.Color(), IsExact: !s.Retries && !s.Checkpoints}, w.Out)
+	w.Printer = follow.NewPrinter(follow.Format{JSON: o.JSON, Several: w.Several, Color: e.Color(), IsExact: !s.Checkpoints}, w.Out)
 	if w.IsList && !o.JSON {
 		whole := follow.NewWholePrinter(follow.NewRawPrinter(w.Out), s.Ordered)
 		whole.Order = positionOf

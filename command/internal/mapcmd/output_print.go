@@ -20,7 +20,7 @@ func newMapPrinter(o *mapOptions, s *follow.Streams, log *follow.Joblog) follow.
 		return log
 	case o.lines:
 		format := follow.Format{Continues: o.HasCheckpoint(), Advice: "to print only the final attempt, drop -lb"}
-		format.IsExact = o.RunOptions.Retry == 0 && !format.Continues
+		format.IsExact = !format.Continues
 		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, format)
 		return log
 	}

@@ -311,7 +311,7 @@ func (o *Options) printFormat(several, color bool) follow.Format {
 		Color:      color,
 		Group:      o.group,
 		Continues:  o.HasCheckpoint(),
-		IsExact:    o.RunOptions.Retry == 0 && !o.HasCheckpoint(),
+		IsExact:    !o.HasCheckpoint(),
 		Advice:     "to print only the final attempt, add -group",
 	}
 }

@@ -12,6 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+func TestOutputIsExactWithRetry(t *testing.T) {
+	var o Options
+	o.RunOptions.Retry = 2
+	if !o.printFormat(false, false).IsExact {
+		t.Error("with -retry, the output of a lost attempt isn't replaced")
+	}
+}
+
 func TestProgressIsOneLineOnATerminal(t *testing.T) {
 	const erase, line, other = "\r\x1b[K", "scagent: sending an input: ", "scagent: waiting: other\n"
 	sending := func(detail string) *api.StreamEvent {
