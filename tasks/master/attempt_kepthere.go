@@ -11,12 +11,13 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// noteKeptHere tells the followers why t runs on the submitter's host rather than on other, and how
-// to change that.
+// noteKeptHere tells the followers why t runs on the submitter's host, or its list only on some workers,
+// rather than on other, and how to change that.
 func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 	name := other.Info.Name
 	remedy := "add -on " + tasks.QuoteWord(name)
 
+	text := "running on this host"
 	var reason string
 	switch why {
 	case schedule.OtherIsBusy:
@@ -25,6 +26,9 @@ func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 		reason = "other programs are using the CPUs of " + name
 	case schedule.IsPrepared:
 		reason = "its setup or image is ready here"
+	case schedule.ListUsesPath:
+		text = "leaving out some workers"
+		fallthrough
 	case schedule.UsesPath:
 		what, err := wire.DecodeTask(t.Spec)
 		if err != nil {
@@ -36,7 +40,6 @@ func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 		reason = fmt.Sprintf("%s contains the project's absolute path, which %s can't mount", where, name)
 	}
 
-	text := "running on this host"
 	if reason != "" {
 		text += ", because " + reason
 	}

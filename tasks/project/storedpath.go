@@ -22,11 +22,16 @@ func PathStoredIn(t *tasks.Task) string { return t.Notes[taskmeta.PathStoredIn] 
 // path, because its command or one of its files contains the original path. This is weaker than
 // NeedsPath: a worker that can't mount the project at that path may still run the task.
 func UsesPath(t *tasks.Task) bool {
-	return PathStoredIn(t) != "" && t.Notes[taskmeta.BuiltOnWorker] == "" || NeedsPath(t)
+	return FilesUsePath(t) || NeedsPath(t)
+}
+
+// FilesUsePath is like UsesPath, but ignores the command, which differs among the tasks of a list.
+func FilesUsePath(t *tasks.Task) bool {
+	return PathStoredIn(t) != "" && t.Notes[taskmeta.BuiltOnWorker] == ""
 }
 
 // SetBuiltOnWorker records whether the project's build directory works only on a worker that cannot
-// mount. That outweighs the submitter's path in another file, such as an editor's settings.
+// mount. That outweighs the submitter's path in another file.
 func SetBuiltOnWorker(t *tasks.Task, is bool) {
 	if is {
 		t.Notes = t.Notes.With(taskmeta.BuiltOnWorker, "1")

@@ -38,6 +38,8 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 
 // assign gives the queued task t to w.
 func (s *Scheduler) assign(t *Task, w *Worker) {
+	s.explainMounts(t)
+
 	s.settleAnnouncement(t, w)
 	s.attractSiblings(t, w)
 	s.dequeue(t)

@@ -42,7 +42,9 @@ func (s *Scheduler) Forgive(t *Task, why Aversion) {
 }
 
 // restricted reports whether t must avoid some of the workers that match its class.
-func (s *Scheduler) restricted(t *Task) bool { return s.differs(t) || s.isRunRestricted(t) }
+func (s *Scheduler) restricted(t *Task) bool {
+	return s.differs(t) || s.isRunRestricted(t) || t.Class.key.keepsToMounts
+}
 
 func (s *Scheduler) isRunRestricted(t *Task) bool {
 	return s.barsOf(t) != nil || s.mayAvoidWindows(t) || s.hasRunAside(t)
@@ -75,6 +77,22 @@ func (s *Scheduler) Avoids(t *Task, w *Worker) bool {
 	b := s.limitOf(t)
 	mustPause := b.limits(w) && !b.allows(w, s.now)
 	return mustPause && s.HasWorker(t, Failed, nil)
+}
+
+// leavesToOthers reports whether t would rather wait for a busy worker than run on w, where it is
+// likely to go wrong.
+func (s *Scheduler) leavesToOthers(t *Task, w *Worker) bool {
+	return s.leavesToUnix(t, w) || s.leavesToMounts(t, w)
+}
+
+// hasOther reports whether a worker that suits t matches it, and may accept it once it has free slots.
+func (s *Scheduler) hasOther(t *Task, suits func(*Worker) bool) bool {
+	return slices.ContainsFunc(s.workers, func(o *Worker) bool {
+		if o == nil || !t.Class.fits[o.index].idle || !suits(o) {
+			return false
+		}
+		return t.avoided[o.ID] != Refused && !t.Elsewhere(o.ID)
+	})
 }
 
 // Elsewhere reports whether t must not go to a worker because another task of its group is there.

@@ -45,6 +45,8 @@ type Class struct {
 	// ready contains every matching worker that can take a task. It may also contain others, which
 	// are removed when a task next looks for a worker.
 	ready []*Worker
+
+	hasExplainedMounts bool // see explainMounts
 }
 
 // fit says how a worker matches a class.
@@ -72,6 +74,7 @@ type key struct {
 	slots                                 int  // as in tasks.Options
 	depth                                 int  // as in tasks.Task
 	prefersMounts                         bool // prefers workers that can mount the project at its own path
+	keepsToMounts                         bool // uses only such workers, if one matches; see leavesToMounts
 	release                               int  // the oldest release that can run the tasks, or 0 for any
 	need, ship                            string
 
@@ -130,6 +133,8 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.from = sub.Options.From
 		k.hasProject = sub.Task.Project != nil
 		k.usesPath = k.prefersMounts && project.UsesPath(&sub.Task)
+	} else {
+		k.keepsToMounts = k.prefersMounts && project.FilesUsePath(&sub.Task)
 	}
 	k.setup = sub.Task.Setup != nil
 	k.platforms = platformsOf(sub.Task.Image)

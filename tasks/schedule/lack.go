@@ -32,7 +32,7 @@ func (s *Scheduler) IsUnable(t *Task, w *Worker) bool { return s.aversion(t, w) 
 
 // aversion returns why t should not go to w, or 0.
 func (s *Scheduler) aversion(t *Task, w *Worker) Aversion {
-	if s.leavesToUnix(t, w) {
+	if s.leavesToOthers(t, w) {
 		return Refused
 	}
 

@@ -46,11 +46,12 @@ func (w *Worker) loadWith(c *Class) float64 {
 type KeepReason uint8
 
 const (
-	UsesPath    KeepReason = iota + 1 // the other worker can't mount the project at the path that the task uses
-	IsPrepared                        // only the submitter's host has the task's setup or image ready
-	OtherIsBusy                       // the other worker is larger, but has more load, mostly from tasks
-	OtherIsUsed                       // the other worker is larger, but has more load, mostly from programs outside the pool
-	Unexplained                       // the other worker is larger, and none of these reasons applies
+	UsesPath     KeepReason = iota + 1 // the other worker can't mount the project at the path that the task uses
+	IsPrepared                         // only the submitter's host has the task's setup or image ready
+	OtherIsBusy                        // the other worker is larger, but has more load, mostly from tasks
+	OtherIsUsed                        // the other worker is larger, but has more load, mostly from programs outside the pool
+	Unexplained                        // the other worker is larger, and none of these reasons applies
+	ListUsesPath                       // like UsesPath, for a list, which runs on all workers that can mount
 )
 
 // placeLone returns the worker for the lone task t, or nil if none has room. If only the project's

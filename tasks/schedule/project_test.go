@@ -34,6 +34,37 @@ func TestProjectPrefersFreeWorkerThatMounts(t *testing.T) {
 	}
 }
 
+func TestListThatUsesItsPathWaitsForWorkersThatMount(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		mounting []int
+		changes  []taskChange
+		want     int // how many of 4 tasks get a slot
+	}{
+		{"path in use", []int{1}, []taskChange{withBuildFile}, 1},
+		{"no worker mounts", nil, []taskChange{withBuildFile}, 4},
+		{"path not in use", []int{1}, nil, 4},
+	} {
+		b := newHome([]int{8, 1}, c.mounting...)
+		asCall := func(_ *Task, s *tasks.Submission) {
+			s.Task.Kind = tasks.Python
+			s.Task.Callee = &tasks.Callee{}
+		}
+
+		got := 0
+		for range 4 {
+			task := b.queue("a", append(c.changes, inProject, asCall)...)
+			b.act()
+			if task.Worker != nil {
+				got++
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: %d tasks have a worker, want %d", c.name, got, c.want)
+		}
+	}
+}
+
 func TestHolderOfProjectDoesNotReplaceWorkerThatMounts(t *testing.T) {
 	b := mountTable()
 	task := b.queue("a", inProject)

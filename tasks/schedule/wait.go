@@ -34,7 +34,7 @@ func (s *Scheduler) wait(t *Task) *tasks.Wait {
 
 	for _, w := range s.workers {
 		switch {
-		case w == nil || !c.fits[w.index].idle || s.leavesToUnix(t, w):
+		case w == nil || !c.fits[w.index].idle || s.leavesToOthers(t, w):
 		case t.Elsewhere(w.ID):
 			hasSibling = true
 		case s.Avoids(t, w) || s.limitOf(t).limits(w):

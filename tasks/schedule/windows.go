@@ -18,18 +18,5 @@ func (s *Scheduler) mayAvoidWindows(t *Task) bool {
 // leavesToUnix reports whether t should avoid w because w runs Windows and would misread t's
 // command, and another worker can run it.
 func (s *Scheduler) leavesToUnix(t *Task, w *Worker) bool {
-	if !s.mayAvoidWindows(t) || !w.hasWindows() {
-		return false
-	}
-
-	for _, o := range s.workers {
-		if o == nil || !t.Class.fits[o.index].idle || o.hasWindows() {
-			continue
-		}
-
-		if t.avoided[o.ID] != Refused && !t.Elsewhere(o.ID) {
-			return true
-		}
-	}
-	return false
+	return s.mayAvoidWindows(t) && w.hasWindows() && s.hasOther(t, func(o *Worker) bool { return !o.hasWindows() })
 }
