@@ -36,7 +36,7 @@ func TestTasksTakeTurnsOnlyAtAStoredPath(t *testing.T) {
 }
 
 func TestOnlyPathsInUseMakeTasksTakeTurns(t *testing.T) {
-	for file, takeTurns := range map[string]bool{"old.log": false, "README.md": false, "run.sh": true, "Makefile": true} {
+	for file, takeTurns := range map[string]bool{"old.log": false, "README.md": false, "report.json": false, "run.sh": true, "Makefile": true} {
 		t.Run(file, func(t *testing.T) {
 			inProjectPool(t, func(t *testing.T, p *projectPool) {
 				p.run(0, "submit -on n2 -project edit storepath,%s", file)

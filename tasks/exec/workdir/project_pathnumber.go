@@ -136,6 +136,10 @@ func (s *partSearch) read(from io.Reader, part *tasks.Content, name string) {
 // readLoose searches a loose file.
 func (s *partSearch) readLoose(from io.Reader, in *tasks.Input, name string) {
 	contents, _ := from.(io.ReaderAt)
+	if in.Blob == "" {
+		contents = bytes.NewReader(in.Inline)
+	}
+
 	e := &filetree.Entry{Name: in.Name, Mode: fs.FileMode(in.Mode), Size: in.Len()}
 	s.readEntry(e, from, contents, name, make([]byte, pathuse.MaxTextBytes))
 }
@@ -161,16 +165,22 @@ func (s *partSearch) readEntry(e *filetree.Entry, r io.Reader, contents io.Reade
 	}
 }
 
-// useIn returns the stable paths that are in use in a file.
+// useIn returns the stable paths that are in use in a file. A usual path makes tasks take turns, so it
+// counts only in code. Avoiding a side path costs nothing.
 func useIn(f pathuse.File, contents io.ReaderAt, name string, buffer []byte) pathUse {
 	f.InCache = true
-	if use := numbersInText(f.UsedText(contents, buffer), name); use != (pathUse{}) {
+	use := numbersInText(f.UsedText(contents, buffer), name)
+	if use != (pathUse{}) {
 		use.isFirm = true
 		return use
 	}
 
 	f.InCache = false
-	return numbersInText(f.UsedText(contents, buffer), name)
+	use = numbersInText(f.UsedText(contents, buffer), name)
+	if !f.IsCode(contents) {
+		use.usual = 0
+	}
+	return use
 }
 
 func (ps *pathNumbers) searchOf(part *tasks.Content, name string) *partSearch {

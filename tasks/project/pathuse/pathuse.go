@@ -3,16 +3,19 @@
 //
 // A path is in use in a build file, in a symlink's target, in a program's search path for libraries
 // (rpath), and in other small text files, such as scripts and settings. It isn't in use where it
-// merely records something: in documentation, logs, dependency files, caches and debug information.
+// merely records something: in documentation, logs, dependency files, caches, debug information,
+// the settings of editors and the outputs in notebooks.
 //
-// The submitter applies these rules to the project's own path. A worker that cannot mount applies
-// them to the path that it gives the project instead.
+// The submitter applies these rules to the project's own path, which people type into any kind of
+// file. A worker that cannot mount applies them to the path that it gives the project instead. Only
+// programs write that path, mostly into reports, so it counts in fewer files (see File.IsCode).
 package pathuse
 
 import (
 	"bytes"
 	"debug/elf"
 	"debug/macho"
+	"encoding/json"
 	"io"
 	"io/fs"
 	"path"
@@ -64,12 +67,52 @@ func (f File) UsedText(contents io.ReaderAt, buffer []byte) []byte {
 	}
 
 	more, _ := contents.ReadAt(buffer[n:size], int64(n))
+	if path.Ext(f.Name) == ".ipynb" {
+		return codeOfNotebook(buffer[:n+more])
+	}
 	return buffer[:n+more]
+}
+
+// codeOfNotebook returns the code cells of a Jupyter notebook, still as JSON. It returns all of text
+// if that isn't a notebook.
+func codeOfNotebook(text []byte) (code []byte) {
+	var notebook struct {
+		Cells []struct {
+			Type   string          `json:"cell_type"`
+			Source json.RawMessage `json:"source"`
+		} `json:"cells"`
+	}
+	if err := json.Unmarshal(text, &notebook); err != nil || notebook.Cells == nil {
+		return text
+	}
+
+	for _, cell := range notebook.Cells {
+		if cell.Type == "code" {
+			code = append(code, cell.Source...)
+		}
+	}
+	return code
+}
+
+// IsCode reports whether f is a program, a script, a build file or part of a virtualenv, as opposed to
+// data such as a report.
+func (f File) IsCode(contents io.ReaderAt) bool {
+	switch path.Ext(f.Name) {
+	case ".sh", ".bash", ".py", ".pl", ".rb", ".R", ".bat", ".cmd", ".ps1": // scripts that often lack a #! line
+		return true
+	case ".cmake", ".make", ".mk", ".ninja", ".pc", ".la", ".pth", ".egg-link":
+		return true
+	}
+
+	head := make([]byte, headBytes)
+	n, _ := contents.ReadAt(head, 0)
+	isBinary := bytes.IndexByte(head[:n], 0) >= 0
+	return IsBuildFile(path.Base(f.Name)) || bytes.HasPrefix(head, []byte("#!")) || isBinary && f.mayBeProgram()
 }
 
 // countsAsText reports whether a path is in use anywhere in f, provided that f is text.
 func (f File) countsAsText() bool {
-	return IsBuildFile(f.Name) || f.Size <= MaxTextBytes && !f.InCache && !isRecord(f.Name)
+	return IsBuildFile(f.Name) || f.Size <= MaxTextBytes && !f.InCache && !isRecord(f.Name) && !isOfEditor(f.Name)
 }
 
 func (f File) mayBeProgram() bool {
@@ -133,6 +176,17 @@ func isRecord(name string) bool {
 
 	isLogDir := func(element string) bool { return element == "log" || element == "logs" }
 	return slices.ContainsFunc(strings.Split(dir, "/"), isLogDir)
+}
+
+// isOfEditor reports whether name holds the settings or the state of an editor.
+func isOfEditor(name string) bool {
+	return slices.ContainsFunc(strings.Split(name, "/"), func(element string) bool {
+		switch element {
+		case ".vscode", ".idea", ".vs", ".zed", ".fleet", ".spyproject", ".Rproj.user", ".ipynb_checkpoints", ".dir-locals.el", "Session.vim":
+			return true
+		}
+		return slices.Contains([]string{".code-workspace", ".sublime-project", ".sublime-workspace", ".iml"}, path.Ext(element))
+	})
 }
 
 // Caches is the set of a project's directories that contain a project.CacheTag.

@@ -51,6 +51,11 @@ func TestPathIsInUse(t *testing.T) {
 		{File{Name: "run/logs/first.json"}, top, false},
 		{File{Name: "catalog/first.json"}, top, true},
 		{File{Name: "build/main.c.o.d"}, top, false},
+		{File{Name: ".vscode/settings.json"}, top, false},
+		{File{Name: "sim/.idea/workspace.xml"}, top, false},
+		{File{Name: "sim.code-workspace"}, top, false},
+		{File{Name: "a.ipynb"}, `{"cells": [{"cell_type": "code", "source": ["pwd"], "outputs": ["` + top + `"]}]}`, false},
+		{File{Name: "a.ipynb"}, `{"cells": [{"cell_type": "code", "source": ["cd ` + top + `"]}]}`, true},
 		{File{Name: ".git/config"}, top, false},
 		{File{Name: "target/info.json", InCache: true}, top, false},
 		{File{Name: ".venv/bin/activate", InCache: true}, top, true},
@@ -63,6 +68,26 @@ func TestPathIsInUse(t *testing.T) {
 		text := c.file.UsedText(strings.NewReader(c.contents), make([]byte, MaxTextBytes))
 		if got := bytes.Contains(text, []byte(top)); got != c.want {
 			t.Errorf("in %+v, the path is in use: %v, want %v", c.file, got, c.want)
+		}
+	}
+}
+
+func TestReportsAreNotCode(t *testing.T) {
+	for _, c := range []struct {
+		file     File
+		contents string
+		want     bool
+	}{
+		{File{Name: "report.json"}, top, false},
+		{File{Name: "coverage.xml", Mode: 0o755}, top, false},
+		{File{Name: "run.sh"}, top, true},
+		{File{Name: "bin/run"}, "#!" + top + "/python", true},
+		{File{Name: "a/b/c/d/Makefile"}, top, true},
+		{File{Name: ".venv/lib/python3/site-packages/sim.pth"}, top, true},
+		{File{Name: "app", Mode: 0o755}, program(top), true},
+	} {
+		if got := c.file.IsCode(strings.NewReader(c.contents)); got != c.want {
+			t.Errorf("IsCode of %+v = %t, want %t", c.file, got, c.want)
 		}
 	}
 }
