@@ -18,7 +18,7 @@ const (
 	CauseLeftProcesses CauseCode = "left_processes" // the program succeeded, but left processes behind, which were killed
 	CauseDiskFull      CauseCode = "disk_full"      // the worker's disk was full
 	CauseNoSpace       CauseCode = "no_space"       // the worker has handed the task back, because its files don't fit while other tasks run
-	CauseOvertaken     CauseCode = "overtaken"      // like CauseNoSpace, and the space is taken by tasks that started after its submission
+	CauseOvertaken     CauseCode = "overtaken"      // like CauseNoSpace; only workers of release 12 send it
 	CauseRoomMade      CauseCode = "room_made"      // the worker's disk was full, but it has since emptied its caches
 	CauseOverlay       CauseCode = "overlay"        // the failure seems to be due to the overlay file system; see Setup.Copy
 	CauseResultsLost   CauseCode = "results_lost"   // the program succeeded, but its checkpoint lost files of earlier attempts
@@ -151,6 +151,9 @@ type Cause struct {
 	// Blob is used only by the master. It is the hash of the missing input for CauseTempLost and
 	// CauseTempUnreachable. Clients don't get it, because a hash gives access to the content.
 	Blob string `json:"-"`
+	// Behind is used only by the master. For CauseNoSpace, it is the ID of the run that is most in
+	// the task's way.
+	Behind string `json:"-"`
 }
 
 // Is reports whether c.Code equals code. It returns false if c is nil.

@@ -38,7 +38,7 @@ const (
 	WaitAvoided  WaitCode = "avoided"  // all matching workers are Avoided, because the task failed there
 	WaitSlots    WaitCode = "slots"    // the Matching workers, or the one Worker, have too few free Slots
 	WaitResource WaitCode = "resource" // other tasks are using a Resource of the Worker
-	WaitSpace    WaitCode = "space"    // the task's files don't fit on the disk of the Worker while other tasks run there
+	WaitSpace    WaitCode = "space"    // the task's files don't fit on the disk of the Worker while other tasks run there; Job may be in its way
 	WaitBacklog  WaitCode = "backlog"  // the Worker still has a Backlog of files from earlier tasks
 
 	// The task is waiting for one particular Worker.

@@ -222,8 +222,8 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 		return
 	}
 
-	if isOvertaken := o.Cause.Is(tasks.CauseOvertaken); t.Stop == 0 && (isOvertaken || o.Cause.Is(tasks.CauseNoSpace)) {
-		a.handleNoSpace(isOvertaken)
+	if t.Stop == 0 && (o.Cause.Is(tasks.CauseNoSpace) || o.Cause.Is(tasks.CauseOvertaken)) {
+		a.handleNoSpace(o.Cause)
 		t.run.attempts.ack(t, l, a.key(), weigh(o))
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,36 +114,24 @@ func TestLongListDoesNotKeepOthersFromTheDisk(t *testing.T) {
 	})
 }
 
-func TestOvertakenTaskStopsLaterTasksWithInputs(t *testing.T) {
+func TestTaskIsOfferedAgainWhenAnotherMastersTaskEnds(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
-		var running atomic.Int64
-		b.addWithSetups("w1", func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
-			if a.Task.Argv[0] == "large" && running.Load() > 0 {
-				return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Cause: &tasks.Cause{Code: tasks.CauseOvertaken}}
-			}
+		disk := &smallDisk{}
+		b.addWithSetups("w1", disk.run)
 
-			running.Add(1)
-			defer running.Add(-1)
-			time.Sleep(90 * time.Second)
-			return succeeded()
-		})
-
-		medium := cmd("medium", tasks.Any())
-		medium.Task.Inputs = []tasks.Input{{Name: "data", Content: tasks.Content{Blob: hash('1'), Size: 10 << 20}}}
-
-		// Each task overlaps the next, so the worker would never be idle.
-		var large *Run
-		for i := range 10 {
-			b.submit(medium)
-			time.Sleep(time.Minute)
-			if i == 0 {
-				large = b.submit(cmd("large", tasks.Any()))
-			}
+		theirs := cmd("large", tasks.Any())
+		theirs.Task.Inputs = []tasks.Input{{Name: "data", Content: tasks.Content{Blob: hash('1'), Size: 10 << 20}}}
+		if _, err := b.addMaster("o", "10.0.0.101").Submit(t.Context(), theirs); err != nil {
+			t.Fatal(err)
 		}
 
-		if got := large.Tasks()[0]; got.State != tasks.StateDone {
-			t.Errorf("after ten later tasks, the large one is %s", got.State)
+		time.Sleep(time.Second)
+		mine := b.submit(cmd("large", tasks.Any()))
+		time.Sleep(time.Hour + 100*time.Millisecond)
+
+		if got := mine.Tasks()[0]; got.State != tasks.StateRunning {
+			t.Errorf("just after the space was freed, the task is %s", got.State)
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(2 * time.Hour)
 	})
 }

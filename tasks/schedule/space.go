@@ -11,8 +11,8 @@ import (
 // worker is offered the tasks that it has handed back: one at a time, in the order in which they
 // began to wait, and ahead of other tasks.
 //
-// A task that doesn't fit holds nobody back, unless the worker reports that only later tasks are in its
-// way. The worker then gets no other tasks with inputs until enough of them have ended.
+// Here, a task that doesn't fit holds nobody back. If space must be saved for it, the worker does that
+// by handing other tasks back too, because only the worker sees the tasks of all masters.
 
 // maxHandedBack is how many tasks of a run may wait for a worker's disk before the worker gets no
 // more of them. It is above 1 so that one oversized input doesn't hold up the rest of its list.
@@ -23,16 +23,19 @@ type spaceWaits struct {
 	tasks   []*Task // the longest wait first; those that have left their queue are dropped at their turn
 	due     int     // how many at the end of tasks are still to be offered in this round
 	offered *Task   // the task of this round whose answer is awaited, or nil
-	saver   *Task   // the overtaken task for which freed space is being saved, or nil
+
+	behind map[*Task]tasks.ID // for each of tasks, the run that the worker says is in its way, or zero
 }
 
 // HandedBack records that the worker of a seat has no disk space for the task t, which is the seat
-// itself unless that is a copy made by Detach. Call it before Release.
-func (s *Scheduler) HandedBack(t, seat *Task, isOvertaken bool) {
+// itself unless that is a copy made by Detach. behind may be zero. Call it before Release.
+func (s *Scheduler) HandedBack(t, seat *Task, behind tasks.ID) {
 	waits := &seat.Worker.space
-	if isOvertaken && waits.saver == nil {
-		waits.saver = t
+	if waits.behind == nil {
+		waits.behind = map[*Task]tasks.ID{}
 	}
+	waits.behind[t] = behind
+
 	if !slices.Contains(waits.tasks, t) {
 		waits.tasks = slices.Insert(waits.tasks, len(waits.tasks)-waits.due, t)
 	}
@@ -43,11 +46,18 @@ func (s *Scheduler) HandedBack(t, seat *Task, isOvertaken bool) {
 // OfferSpace begins a round in which w is offered the tasks that it has handed back, unless one is
 // under way. It reports whether there are any.
 func (s *Scheduler) OfferSpace(w *Worker) bool {
-	if waits := &w.space; waits.due == 0 && len(waits.tasks) > 0 {
+	if w.space.due == 0 {
+		s.SpaceFreed(w)
+	}
+	return len(w.space.tasks) > 0
+}
+
+// SpaceFreed is like OfferSpace, but starts a round over, so that the longest wait ends first.
+func (s *Scheduler) SpaceFreed(w *Worker) {
+	if waits := &w.space; len(waits.tasks) > 0 {
 		waits.due = len(waits.tasks)
 		s.Wake(w)
 	}
-	return len(w.space.tasks) > 0
 }
 
 // noteAnswer lets the round of t's worker go on if it was waiting for t.
@@ -77,14 +87,10 @@ func (s *Scheduler) continueRound(w *Worker) {
 		t := waits.tasks[i]
 		waits.due--
 
-		if t == waits.saver { // its answer says whether to go on saving
-			waits.saver = nil
-		}
-
 		switch {
 		case !t.Queued():
 			waits.tasks = slices.Delete(waits.tasks, i, i+1)
-		case waits.savesFrom(t):
+			delete(waits.behind, t)
 		case s.mayRunWithSpace(t, w) && w.hasRoom(t.Class):
 			waits.offered = t
 			s.assign(t, w)
@@ -94,15 +100,6 @@ func (s *Scheduler) continueRound(w *Worker) {
 	if len(waits.tasks) == 0 {
 		delete(s.shortOfSpace, w)
 	}
-}
-
-// savesFrom reports whether t must leave the space to the saver. The running tasks may be waiting for
-// a nested call, or for a task without a slot.
-func (waits *spaceWaits) savesFrom(t *Task) bool {
-	if waits.saver == nil || !waits.saver.Queued() {
-		return false
-	}
-	return t.Inputs != 0 && !t.Class.isNested() && t.Class.key.slots != tasks.NoSlot
 }
 
 // mayRunWithSpace reports whether w may run t, which it has handed back, if the disk has space.
@@ -119,7 +116,7 @@ func (w *Worker) awaitsSpace(t *Task) bool {
 	if len(waits.tasks) == 0 {
 		return false
 	}
-	if waits.offered != nil || waits.savesFrom(t) {
+	if waits.offered != nil {
 		return true
 	}
 
@@ -150,5 +147,5 @@ func (w *Worker) spaceWait(t *Task) *tasks.Wait {
 	if !w.awaitsSpace(t) {
 		return nil
 	}
-	return &tasks.Wait{Code: tasks.WaitSpace, Worker: w.Info.Name}
+	return &tasks.Wait{Code: tasks.WaitSpace, Worker: w.Info.Name, Job: w.space.behind[t]}
 }

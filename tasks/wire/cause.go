@@ -21,7 +21,7 @@ func laterTexts(c *tasks.Cause, flags *string) []*string {
 	return []*string{
 		&c.Omission, &c.DiscardedFile, &c.MissingOutputDir, &c.NotReusable, &c.NoProjectPath, &c.NoMemoryLimit, &c.StrayFile,
 		&c.MissingProgram, &c.Builds, &c.BashSyntax, &c.NotFound, &c.UnfinishedFile, &c.MissedPaths, &c.ProgramInHome,
-		&c.DoubtfulInput, flags, &c.ProjectPathReason, &c.ProjectPathFile, &c.MissingVariables,
+		&c.DoubtfulInput, flags, &c.ProjectPathReason, &c.ProjectPathFile, &c.MissingVariables, &c.Behind,
 	}
 }
 

@@ -251,6 +251,7 @@ const (
 	typeCost      frameType = 60
 
 	typeReservations frameType = 62
+	typeSpaceFreed   frameType = 63
 
 	// About the cache of a worker: the inventory from a worker, the others from a master.
 	typeAskInventory frameType = 51

@@ -249,6 +249,10 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		if h, ok := to.(SpeedHandler); ok {
 			h.Speed(l, int64(d.u64()))
 		}
+	case typeSpaceFreed:
+		if h, ok := to.(SpaceHandler); ok {
+			h.SpaceFreed(l)
+		}
 	case typePreparing:
 		return l.handlePreparing(b, to)
 	case typeSetupLog:

@@ -64,6 +64,7 @@ var frameTypes = [256]struct {
 	typeCost:      {right: Work},
 
 	typeReservations: {right: Work},
+	typeSpaceFreed:   {right: Work},
 
 	typeAskInventory: {Submit, 4},
 	typeInventory:    {right: Work},

@@ -31,6 +31,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 		w.sendStartedLocked()
 	}
 
+	w.noteSpaceLocked(a, o)
 	w.stats.ended(a.task.Kind, o)
 	w.queue.accounts.charge(a, o.Finished.Sub(o.Started))
 
@@ -297,7 +298,7 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	}
 
 	logger := w.cfg.log()
-	isHandedBack := o.Cause.Is(tasks.CauseNoSpace) || o.Cause.Is(tasks.CauseOvertaken) // this repeats while the task waits
+	isHandedBack := o.Cause.Is(tasks.CauseNoSpace) // this repeats while the task waits
 	if isHandedBack || !logger.Enabled(context.Background(), slog.LevelInfo) {
 		return
 	}

@@ -260,7 +260,8 @@ type Worker struct {
 	mu           sync.Mutex
 	attempts     map[wire.Key]*attempt
 	queue        queue
-	returning    []*attempt // postponed attempts that are ready; they get the next slots
+	returning    []*attempt   // postponed attempts that are ready; they get the next slots
+	awaitSpace   []*wire.Link // of the masters whose tasks were handed back since an attempt last ended
 	outbox       outbox
 	stats        counters
 	busy         int // slots in use

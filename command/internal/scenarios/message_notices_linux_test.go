@@ -35,7 +35,7 @@ var advisoryFields = map[string]bool{
 
 // factualFields give no notice for one task. They explain its failure, are fields of status, or enter the summary of a job.
 var factualFields = []string{
-	"Code", "Program", "Image", "WithoutEntrypoint", "FilesDroppedOn", "Blob",
+	"Code", "Program", "Image", "WithoutEntrypoint", "FilesDroppedOn", "Blob", "Behind",
 	"KeptSeconds", "NotKept", "NoMemoryLimit",
 	"NotReused", "FilesAtSubmitter", "Builds", "ReadOfferedInput",
 	"FailedOn", "FailedOtherwiseOn", "PrepareError",

@@ -96,6 +96,9 @@ type gate struct {
 	jobs    map[Job]*jobCopies
 	timer   *time.Timer // reviews the waiting attempts; nil if there are none
 
+	refusals []*refusal // the longest wait first
+	freedAt  time.Time  // when the last attempt with files on the disk ended
+
 	obsolete []*originals // no longer needed; unlock removes them
 }
 

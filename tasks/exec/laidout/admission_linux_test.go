@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -31,6 +32,7 @@ type busyHost struct {
 	diskSize   int64
 	otherBytes int64 // that other programs use
 	mustStay   bool
+	ids        *tasks.IDs
 
 	filesMu sync.Mutex
 	files   map[*os.File]int64 // with their simulated sizes
@@ -46,6 +48,10 @@ type busyHost struct {
 func onBusyHost(t *testing.T, diskSize int64, test func(*busyHost)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &busyHost{t: t, top: t.TempDir(), began: time.Now(), diskSize: diskSize, files: map[*os.File]int64{}}
+		ids, err := tasks.NewIDs(strings.Repeat("a", 26))
+		must(t, err)
+		h.ids = ids
+
 		h.budget = budget.New(budget.Config{Dir: h.top, Bytes: 1 << 50, Measure: h.measure})
 		defer h.budget.Close()
 
@@ -82,10 +88,11 @@ func (h *busyHost) run(ctx context.Context, owner string, slots int, took time.D
 
 // runWith is like run for a file of any size. Like a master, it offers a task again that was handed back.
 func (h *busyHost) runWith(ctx context.Context, bytes int64, owner string, slots int, took time.Duration) error {
+	id := h.ids.Next()
 	for ctx.Err() == nil {
 		h.mu.Lock()
 		h.attempts++
-		a := &tasks.Attempt{Task: &tasks.Task{}, N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
+		a := &tasks.Attempt{Task: &tasks.Task{}, ID: id, Run: id, CallerID: owner, N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
 		h.mu.Unlock()
 
 		if err := h.attempt(ctx, a, bytes, owner, took); !errors.Is(err, ErrNoSpace) {
@@ -288,7 +295,7 @@ func TestDownloadsAreClaimedOnce(t *testing.T) {
 			ctx, use := h.budget.Begin(h.t.Context(), budget.RunID{})
 			defer use.End()
 
-			a := &tasks.Attempt{Task: &tasks.Task{}, N: uint32(i), Slots: 1}
+			a := &tasks.Attempt{Task: &tasks.Task{}, ID: h.ids.Next(), Slots: 1}
 			if err := h.cache.Claim(ctx, Need{Attempt: a, Blobs: map[string]int64{c.blob: copyBytes}, CopyBytes: copyBytes}); !errors.Is(err, c.want) {
 				h.t.Errorf("claim %d, for the blob %s, gives %v, want %v", i, c.blob, err, c.want)
 			}

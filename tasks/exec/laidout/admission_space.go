@@ -3,8 +3,8 @@ package laidout
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -26,9 +26,13 @@ const (
 // ErrNoSpace says that an attempt's files don't fit while the other attempts are running.
 var ErrNoSpace = errors.New("the task's files don't fit on the disk while other tasks run")
 
-// ErrOvertaken is an ErrNoSpace for an attempt that would fit without the tasks that have started since
-// its own was submitted. Its master must stop sending such tasks, or it could wait for ever.
-var ErrOvertaken = fmt.Errorf("%w, which started after it was submitted", ErrNoSpace)
+// NoSpaceError is an ErrNoSpace that says which run is most in the attempt's way.
+type NoSpaceError struct {
+	Behind tasks.ID // the run for which the space is being saved, or else the one with the largest claim
+}
+
+func (e *NoSpaceError) Error() string { return ErrNoSpace.Error() }
+func (e *NoSpaceError) Unwrap() error { return ErrNoSpace }
 
 // Need is the disk space that an attempt needs before its program can start.
 type Need struct {
@@ -43,6 +47,7 @@ type Need struct {
 
 // claim is the space of a running attempt.
 type claim struct {
+	run        tasks.ID
 	blobs      map[string]int64
 	downloaded map[string]int64 // the blobs of its first claim, if it has made a second
 	copyBytes  int64
@@ -76,7 +81,7 @@ func (c *Cache) Claim(ctx context.Context, n Need) error {
 
 func (g *gate) tryClaim(ctx context.Context, n Need) error {
 	id := idOf(n.Attempt)
-	wanted := &claim{blobs: n.Blobs, copyBytes: n.CopyBytes, since: time.Now()}
+	wanted := &claim{run: n.Attempt.Run, blobs: n.Blobs, copyBytes: n.CopyBytes, since: time.Now()}
 
 	g.mu.Lock()
 	earlier := g.claims[id]
@@ -85,12 +90,19 @@ func (g *gate) tryClaim(ctx context.Context, n Need) error {
 		return nil
 	}
 
+	// A task whose second claim was refused asks for all at once, so that it downloads nothing in vain.
+	refused := g.refusalOfLocked(n.Attempt)
+	if refused != nil {
+		wanted.copyBytes = max(wanted.copyBytes, refused.copyBytes)
+	}
+
 	err := g.checkLocked(n.Attempt, wanted)
 	if earlier != nil {
 		wanted.downloaded = earlier.blobs
 	}
 	if err == nil {
 		g.claims[id] = wanted
+		g.refusals = slices.DeleteFunc(g.refusals, func(r *refusal) bool { return r == refused })
 	}
 	g.mu.Unlock()
 
@@ -100,25 +112,41 @@ func (g *gate) tryClaim(ctx context.Context, n Need) error {
 	return err
 }
 
-// checkLocked returns an error if an attempt can't have a claim now.
+// checkLocked returns a *NoSpaceError, and records the refusal, if an attempt can't have a claim now.
 func (g *gate) checkLocked(a *tasks.Attempt, wanted *claim) error {
 	// The running tasks may be waiting for an attempt without a slot, or for a nested call.
-	id := idOf(a)
-	if a.Slots == 0 || a.Task.Depth > 0 || !g.hasOthersLocked(id) {
+	if a.Slots == 0 || a.Task.Depth > 0 {
 		return nil
 	}
 
-	room, bytes := g.measureLocked(id), g.newBytesLocked(id, wanted)
+	id := idOf(a)
+	bytes := g.newBytesLocked(id, wanted)
+	if saver := g.saverLocked(a, bytes); saver != nil {
+		g.refuseLocked(a, wanted, false)
+		return &NoSpaceError{Behind: saver.run}
+	}
+	if !g.hasOthersLocked(id) {
+		return nil
+	}
+
+	room := g.measureLocked(id)
 	if room.fits(bytes) {
 		return nil
 	}
 
+	g.refuseLocked(a, wanted, g.withoutLaterLocked(a, room).fits(bytes))
+	return &NoSpaceError{Behind: g.largestRunLocked(id)}
+}
+
+// withoutLaterLocked returns what room would be without the attempts that have started since a's task
+// was submitted.
+func (g *gate) withoutLaterLocked(a *tasks.Attempt, room space) space {
 	blobs := map[string]int64{}
 	hasOlder := false
 	for other, c := range g.claims {
 		if c.since.Before(a.ID.Time()) {
 			hasOlder = true
-		} else if other != id {
+		} else if other != idOf(a) {
 			room.free += c.copyBytes
 			maps.Copy(blobs, c.blobs)
 			maps.Copy(blobs, c.downloaded)
@@ -130,17 +158,29 @@ func (g *gate) checkLocked(a *tasks.Attempt, wanted *claim) error {
 	if !hasOlder { // an idle worker tries without the reserve
 		room.reserve = 0
 	}
+	return room
+}
 
-	if room.fits(bytes) {
-		return ErrOvertaken
+// largestRunLocked returns the run of the attempt with the largest copy, other than id.
+func (g *gate) largestRunLocked(id attemptID) (run tasks.ID) {
+	most := int64(-1)
+	for other, c := range g.claims {
+		if other != id && c.copyBytes > most {
+			run = c.run
+			most = c.copyBytes
+		}
 	}
-	return ErrNoSpace
+	return run
 }
 
 func (g *gate) dropClaimAtEnd(ctx context.Context, id attemptID) {
 	budget.ReleaseAtEnd(ctx, func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
+
+		if c := g.claims[id]; c != nil && c.isWritten {
+			g.freedAt = time.Now()
+		}
 		delete(g.claims, id)
 	})
 }
@@ -190,7 +230,7 @@ func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
 
 	g := p.gate
 	g.mu.Lock()
-	g.claims[idOf(a)] = &claim{copyBytes: p.bytes, since: time.Now(), isWritten: true}
+	g.claims[idOf(a)] = &claim{run: a.Run, copyBytes: p.bytes, since: time.Now(), isWritten: true}
 	g.mu.Unlock()
 
 	g.dropClaimAtEnd(ctx, idOf(a))

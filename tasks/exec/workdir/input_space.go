@@ -51,8 +51,8 @@ func inputBytes(t *tasks.Task) (bytes int64) {
 // why is laidout.ErrNoSpace or wraps it.
 func handedBack(why error) tasks.Outcome {
 	cause := &tasks.Cause{Code: tasks.CauseNoSpace}
-	if errors.Is(why, laidout.ErrOvertaken) {
-		cause.Code = tasks.CauseOvertaken
+	if refusal, ok := errors.AsType[*laidout.NoSpaceError](why); ok && !refusal.Behind.IsZero() {
+		cause.Behind = refusal.Behind.String()
 	}
 	return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: why.Error(), Cause: cause}
 }

@@ -102,6 +102,9 @@ func reason(w *tasks.Wait) string {
 	case tasks.WaitResource:
 		return resourceInUse(w.Resource, w.Worker)
 	case tasks.WaitSpace:
+		if !w.Job.IsZero() {
+			return "waits for disk space on " + w.Worker + ", behind " + job(w)
+		}
 		return "waits for disk space on " + w.Worker + ", where its files don't fit beside those of the running tasks"
 	case tasks.WaitBacklog:
 		return fmt.Sprintf("waits until %s has sent the files of %d earlier %s", w.Worker, w.Backlog, tasks.Plural(w.Backlog, "task", "tasks"))
