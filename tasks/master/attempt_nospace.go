@@ -20,14 +20,24 @@ const oneSecondPause = 3
 // handleNoSpace requeues the task of a, whose files don't fit on its worker at the moment. This
 // counts as neither an attempt nor a move.
 func (a *attempt) handleNoSpace(cause *tasks.Cause) {
+	t, w := a.t, a.worker()
+
 	behind, _ := tasks.ParseID(cause.Behind) // zero if the worker doesn't say
-	if behind == a.t.run.id {
+	isBehindOwnRun := behind == t.run.id
+	if isBehindOwnRun {
 		behind = tasks.ID{}
 	}
 
-	w := a.worker()
-	w.m.sched.HandedBack(&a.t.Task, a.seat, behind)
+	w.m.sched.HandedBack(&t.Task, a.seat, behind)
 	a.finish(life.Verdict{Reason: life.NoSpace, Uncounted: true})
+
+	// Follower.Notify misses this wait, because an attempt has begun. After a first refusal, another
+	// worker may still take the task.
+	if a.key().N > 1 && !isBehindOwnRun && time.Since(t.queuedAt.Time()) >= explainAfter {
+		if wait := t.waitReason(nil); wait.Is(tasks.WaitSpace) {
+			t.run.noticeWaitLocked(wait)
+		}
+	}
 
 	if w.spaceTimer == nil {
 		w.offerSpaceLater(1)

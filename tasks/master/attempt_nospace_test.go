@@ -135,3 +135,44 @@ func TestTaskIsOfferedAgainWhenAnotherMastersTaskEnds(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 	})
 }
+
+func TestFollowerIsToldWhichJobIsInTheWay(t *testing.T) {
+	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+		var server *Run
+		b.addWithSetups("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			if a.Task.Argv[0] == "server" {
+				<-ctx.Done()
+				return succeeded()
+			}
+
+			time.Sleep(3 * time.Second) // as for downloading a project, before its size is known
+			return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Cause: &tasks.Cause{Code: tasks.CauseNoSpace, Behind: server.id.String()}}
+		})
+
+		server = b.submit(cmd("server", tasks.Any(), func(o *tasks.Options) { o.Name = "db" }))
+		run, f, err := b.m.SubmitFollowed(t.Context(), cmd("large", tasks.Any()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		f.Notify()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		want := "waiting: waits for disk space on w1, behind job " + server.id.Short() + " (db)"
+		for {
+			e, err := f.Next(ctx)
+			if err != nil {
+				t.Errorf("the follower wasn't told %q: %v", want, err)
+			}
+			if err != nil || e.Text == want {
+				break
+			}
+		}
+
+		run.Cancel(tasks.StopCancel)
+		server.Cancel(tasks.StopCancel)
+		time.Sleep(time.Minute)
+	})
+}

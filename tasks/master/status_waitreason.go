@@ -44,11 +44,16 @@ func (f *Follower) Notify() {
 			return
 		}
 
-		if why := taskOf(t).waitText(); why != "" {
-			f.run.noticeLocked("wait", "waiting: "+why)
-		}
+		f.run.noticeWaitLocked(taskOf(t).waitReason(nil))
 	})
 	f.run.noticeKeptHereLocked()
+}
+
+// noticeWaitLocked tells the followers of r why it waits, once for each kind of reason. wait may be nil.
+func (r *Run) noticeWaitLocked(wait *tasks.Wait) {
+	if why := wording.Wait(wait); why != "" {
+		r.noticeLocked("wait "+string(wait.Code), "waiting: "+why)
+	}
 }
 
 // waitReason returns why t isn't starting or ending, or nil. known caches the reasons by class, and
@@ -58,7 +63,7 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 	case life.Blocked:
 		return t.blockedReason()
 	case life.Queued:
-		return t.queuedReason(known)
+		return t.run.m.withJobName(t.queuedReason(known))
 	case life.Sent, life.Running:
 		return t.attemptReason()
 	case life.Ending:
@@ -67,6 +72,17 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		}
 	}
 	return nil
+}
+
+// withJobName adds the name of the job that is in the way on a worker's disk, if this master has that job.
+func (m *Master) withJobName(wait *tasks.Wait) *tasks.Wait {
+	if !wait.Is(tasks.WaitSpace) || m.store.run(wait.Job) == nil {
+		return wait
+	}
+
+	named := *wait
+	named.JobName = m.store.run(wait.Job).Options.Name
+	return &named
 }
 
 // blockedReason returns why the blocked task t is waiting. A hold takes precedence, because only
