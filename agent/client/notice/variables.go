@@ -21,7 +21,7 @@ func (r *reading) readVariables() {
 	}
 
 	n := Notice{Code: MissingVariables, topic: r.cause.MissingVariables}
-	n.Text = fmt.Sprintf("%s didn't inherit %s; note: credentials stay here, and so do paths that the worker lacks; hint: if one is needed, %s",
+	n.Text = fmt.Sprintf("%s didn't inherit %s; note: credentials stay here, and so do paths, tools and locales that the worker lacks; hint: if one is needed, %s",
 		who, strings.Join(names, ", "), remedy)
 	if r.task.State != tasks.StateFailed {
 		n.condition = fmt.Sprintf("%s %q %q", MissingVariables, r.projectPath(), n.topic)

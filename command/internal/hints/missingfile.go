@@ -111,7 +111,7 @@ func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed
 	if hint == "" && h.project != nil {
 		hint = cmp.Or(h.aboutFileAbove(string(tail)), h.aboutToolsAbove(string(tail), words, e.Result))
 	}
-	if hint != "" && !h.o.Flags.IsSet("dir") {
+	if hint = cmp.Or(hint, h.aboutInherited(string(tail))); hint != "" && !h.o.Flags.IsSet("dir") {
 		h.Said = true
 		out.Note("%s", hint)
 	}

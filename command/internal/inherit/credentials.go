@@ -2,6 +2,7 @@ package inherit
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode"
@@ -19,26 +20,54 @@ const (
 	// minKeyLength is the length of the shortest generated keys.
 	minKeyLength = 16
 
+	// minPasswordLetters is how many letters and digits such a key has besides its symbols.
+	minPasswordLetters = 10
 	// minSearchedLength is the length below which a credential may occur in other values by chance.
 	minSearchedLength = 6
 )
 
+// These patterns apply to a name in the form that wordsOf returns.
 var (
-	// credentialName accepts MAX_TOKENS, TOKENIZER and AUTHOR, but not PGPASSWORD, APIKEY or SSHPASS.
-	credentialName = text.MustCompile(`(?i)SECRET|PASSW|PASSPHRASE|CREDENTIAL|SESSION|API_?KEY|(TOKEN|KEY|PASS)([^A-Z]|$)|HEADERS$` +
-		`|(^|[^A-Z])(PWD?|PAT|AUTH|AUTHORIZATION|BEARER|JWT|COOKIE|CREDS?|DSN|WEBHOOK|PRIVATE)([^A-Z]|$)`)
+	// credentialName accepts TOKENIZER and AUTHOR, but not PGPASSWORD, APIKEY or SSHPASS.
+	credentialName = text.MustCompile(`SECRET|PASSW|PASSPHRASE|PASSCODE|CREDENTIAL|SESSION|MNEMONIC|API ?KEY` +
+		`|(TOKEN|KEY|PASS|PWD?|PSWD?|AUTH|COOKIE|HEADER)S?\b` +
+		`|\b(PAT|PIN|OTP|PSK|SALT|PEPPER|PHRASE|HMAC|AUTHORIZATION|BEARER|JWT|CREDS?|DSN|WEBHOOK|PRIVATE)\b` +
+		`|^BUNDLE .* (COM|ORG|NET|IO|DEV)$`) // Bundler names a login after its server
+
+	// passwordName matches the credentials that people choose, which may be a number or a word.
+	passwordName = text.MustCompile(`SECRET|PASS|PWD?\b|PSW|\b(PIN|OTP)\b`)
 
 	// keyOfData matches keys that select data. But Azure has secrets such as COSMOS_PRIMARY_KEY, so it
 	// applies only to short values.
-	keyOfData = text.MustCompile(`(?i)(^|[^A-Z])((SORT|PRIMARY|FOREIGN|UNIQUE|PARTITION|SHARD|RANGE|ROW|INDEX|GROUP|JOIN|MERGE|LOOKUP|CACHE|LABEL|METRIC)_?KEY` +
-		`|KEY_(COL(UMN)?S?|FIELDS?|NAME|PREFIX|SIZE|LENGTH|TYPE))([^A-Z]|$)`)
+	keyOfData = text.MustCompile(`\b((SORT|PRIMARY|FOREIGN|UNIQUE|PARTITION|SHARD|RANGE|ROW|INDEX|GROUP|JOIN|MERGE|LOOKUP|CACHE|LABEL|METRIC) ?KEYS?` +
+		`|KEY (COL(UMN)?S?|FIELDS?|NAME|PREFIX|SIZE|LENGTH|TYPE))\b`)
 
-	credentialInValue = text.MustCompile(`(?i)://[^/\s]+@|^[\w.-]+[:/][^\s@/]+@(tcp\(|[\w.-]+[:/])` + // a login in a URL, or in a DSN without a scheme
-		`|(passw(or)?d|passphrase|pwd|secret|token|key|sig(nature)?)=|\b(pass|auth)=` + // a parameter
-		`|(password|passwd|secret|token|api.?key|auth(orization)?|cookie)["']?\s*:\s*\S` + // JSON, YAML or a header
-		`|(^|\s)--?([\w-]*(password|secret|token|api-?key))\s+\S|(^|\s)(-u|--user)[ =]?[^\s:]+:\S` + // an option
-		`|\bBearer\s+\S|PRIVATE KEY` +
-		`|://.*` + uuid) // such a URL is usually its own key, as for a monitor or a webhook
+	// loginName matches the names under which a:b is a user and a password.
+	loginName = text.MustCompile(`\b(USER(NAME)?|LOGIN|ACCOUNT)\b`)
+	// accessName matches the names under which a hash or a UUID may be a key.
+	accessName = text.MustCompile(`\b(API|ACCESS|LICEN[SC]E|NETRC)\b`)
+	// hashName matches the names under which 64 hexadecimal digits are a hash rather than a key.
+	hashName = text.MustCompile(`\b(SHA|COMMIT|HASH|DIGEST|REV|REVISION|CHECKSUM)\b`)
+)
+
+var (
+	wordOfName = text.MustCompile(`[A-Z]+[a-z]*|[a-z]+`)
+
+	switchValue = text.MustCompile(`(?i)^(|[01]|true|false|yes|no|on|off|none|null)$`)
+	smallNumber = text.MustCompile(`^-?[0-9.]{1,7}$`)
+	plainWord   = text.MustCompile(`^[a-z]+$`)
+
+	// setting matches a name and its value inside a value: a parameter, JSON, YAML, a header or an option.
+	setting = text.MustCompile(`([A-Za-z][\w.-]*)["']?\s*[=:]\s*["']?([^\s"',;&=]+)|(?:^|\s)--?([A-Za-z][\w.-]*)\s+([^\s-]\S*)`)
+
+	// login matches a password before an @, as in a URL or in the DSN of MySQL or Oracle.
+	login = text.MustCompile(`://[^\s/:]*:([^\s@]+)@|://([^/\s]+)@|[\w.-]:([^\s/@]+)@|(?:^|[\s:=])[\w.-]+/([^\s@/]+)@(?:[A-Za-z(]|[\d.]+[:/])`)
+	// notLogin matches the other uses of @.
+	notLogin = text.MustCompile(`://git@|@(sha256:|v\d|(latest|main|master)\b)`)
+
+	credentialInValue = text.MustCompile(`(?i)\b(Bearer|Basic|password)\s+\S|PRIVATE KEY|sig(nature)?=` +
+		`|(^|\s)(-u|--[\w-]*user)[ =]?[^\s:]+:\S|(^|\s)-u ?\w+ .*-p\S` + // the options of curl and mysql
+		`|://.*` + uuid + `|://[^\s@#]*[/=][0-9a-f]{40}\b`) // such a URL is usually its own key, as for a monitor or a webhook
 
 	// knownKey matches the prefixes that services give their keys.
 	knownKey = text.MustCompile(`\b(gh[opsur]_|github_pat_|glpat-|sk-|[sr]k_(live|test)_|xox[a-z]-|hf_|npm_|pypi-|AKIA|ASIA|AIza|eyJ)[\w-]{16,}`)
@@ -47,39 +76,38 @@ var (
 	// path in Nix's store.
 	identifier = text.MustCompile(`(?i:\b` + uuid + `\b)|\b[0-9a-f]{40}\b|\bsha256:[0-9a-f]{64}\b|/nix/store/[0-9a-z]{32}`)
 
-	// hashName matches the names under which 64 hexadecimal digits are a hash rather than a key.
-	hashName  = text.MustCompile(`(?i)SHA|COMMIT|HASH|DIGEST|REV(ISION)?$|CHECKSUM`)
 	sha256Hex = text.MustCompile(`\b[0-9a-f]{64}\b`)
 
 	hexadecimal  = text.MustCompile(`[0-9a-fA-F]{24,}`)
 	alphanumeric = text.MustCompile(`[A-Za-z0-9]{16,}`)
 	base64Word   = text.MustCompile(`[A-Za-z0-9+/_-]{22,}`)
+	// withSymbols matches a whole value that may come from a generator of passwords.
+	withSymbols = text.MustCompile(`^[^\s/]*[!#$%^&*][^\s/]*$`)
 )
 
 const uuid = `[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`
 
-// Credentials returns the sorted names of the variables that may contain a credential. It omits
-// those that describe the host.
+// Credentials returns the sorted names of the variables that may contain a credential.
 func (s *Shell) Credentials() (found []string) {
-	var values, others []string
+	var secrets, others []string
 	for _, name := range slices.Sorted(maps.Keys(s.env)) {
-		switch value := s.env[name]; {
-		case s.describesHost(name) && !strings.HasPrefix(name, "SCAGENT_"):
-			if isToken := s.hasKey(name, value) && credentialName.MatchString(name); isToken {
-				values = append(values, value)
-			}
-		case s.isCredential(name, value):
-			found = append(found, name)
-			values = append(values, value)
-		default:
+		value, words := s.env[name], wordsOf(name)
+		if !s.isCredential(name) {
 			others = append(others, name)
+			continue
+		}
+
+		found = append(found, name)
+		secrets = append(secrets, passwordsIn(value)...)
+		if !plainWord.MatchString(value) || passwordName.MatchString(words) {
+			secrets = append(secrets, value)
 		}
 	}
 
 	// A variable may have been built from a credential, as in FLAGS="-p $PASSWORD".
-	values = slices.DeleteFunc(values, func(value string) bool { return len(value) < minSearchedLength })
+	secrets = slices.DeleteFunc(secrets, func(secret string) bool { return len(secret) < minSearchedLength })
 	for _, name := range others {
-		if slices.ContainsFunc(values, func(value string) bool { return strings.Contains(s.env[name], value) }) {
+		if !s.describesHost(name) && slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(s.env[name], secret) }) {
 			found = append(found, name)
 		}
 	}
@@ -88,15 +116,61 @@ func (s *Shell) Credentials() (found []string) {
 	return found
 }
 
-func (s *Shell) isCredential(name, value string) bool {
-	if len(value) < minKeyLength {
-		name = keyOfData.ReplaceAllString(name, "_")
+func (s *Shell) isCredential(name string) bool {
+	value, words := s.env[name], wordsOf(name)
+
+	// The host's own variables are full of sessions, sockets and generated names.
+	if s.describesHost(name) {
+		isNamed := namesCredential(strings.ReplaceAll(words, "SESSION", ""), value) && !filepath.IsAbs(value)
+		return isNamed || passwordsIn(value) != nil || knownKey.MatchString(value)
 	}
-	return value != "" && (credentialName.MatchString(name) || credentialInValue.MatchString(value) || s.hasKey(name, value))
+
+	hasLogin := passwordsIn(value) != nil || loginName.MatchString(words) && strings.Contains(value, ":")
+	return namesCredential(words, value) || hasLogin || credentialInValue.MatchString(value) || hasSecretSetting(value) || s.hasKey(words, value)
+}
+
+// wordsOf returns the words of a name in capitals, with spaces between them.
+func wordsOf(name string) string {
+	return strings.ToUpper(strings.Join(wordOfName.FindAllString(name, -1), " "))
+}
+
+// namesCredential reports whether a variable or a setting is a credential by its name.
+func namesCredential(words, value string) bool {
+	if len(value) < minKeyLength {
+		words = keyOfData.ReplaceAllString(words, "")
+	}
+
+	isHarmless := switchValue.MatchString(value) || smallNumber.MatchString(value) && !passwordName.MatchString(words)
+	return !isHarmless && credentialName.MatchString(words)
+}
+
+func hasSecretSetting(value string) bool {
+	for {
+		at := setting().FindStringSubmatchIndex(value)
+		if at == nil {
+			return false
+		}
+
+		if at[2] < 0 { // an option
+			at = at[4:]
+		}
+		if namesCredential(wordsOf(value[at[2]:at[3]]), value[at[4]:at[5]]) {
+			return true
+		}
+		value = value[at[4]:] // the value may be the name of another setting
+	}
+}
+
+// passwordsIn returns the passwords of the logins in a value.
+func passwordsIn(value string) (passwords []string) {
+	for _, match := range login.FindAllStringSubmatch(notLogin.ReplaceAllString(value, " "), -1) {
+		passwords = append(passwords, strings.Join(match[1:], "")) // only one of the groups has matched
+	}
+	return passwords
 }
 
 // hasKey reports whether a value contains something that looks like a generated key.
-func (s *Shell) hasKey(name, value string) bool {
+func (s *Shell) hasKey(words, value string) bool {
 	if knownKey.MatchString(value) {
 		return true
 	}
@@ -105,9 +179,19 @@ func (s *Shell) hasKey(name, value string) bool {
 	for _, dir := range slices.Concat(s.project, s.own) {
 		value = strings.ReplaceAll(value, dir, " ")
 	}
+	if accessName.MatchString(words) && identifier.MatchString(value) {
+		return true
+	}
 	value = identifier.ReplaceAllString(value, " ")
-	if hashName.MatchString(name) {
+	if hashName.MatchString(words) {
 		value = sha256Hex.ReplaceAllString(value, " ")
+	}
+
+	if withSymbols.MatchString(value) {
+		value = strings.Join(strings.FieldsFunc(value, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }), "")
+		if len(value) >= minPasswordLetters && isRandom(value) {
+			return true
+		}
 	}
 
 	hasLetter := func(word string) bool { return strings.ContainsFunc(word, unicode.IsLetter) }

@@ -7,8 +7,8 @@
 //     worker has its own, so it stays behind silently.
 //   - It may be a credential (credentials.go). Only its name is sent, so that the user can be told.
 //
-// A value that refers to the user's home is sent together with those paths, and the worker applies it
-// only if it has them.
+// A value that refers to the user's home, or to a tool that is installed there, is sent together with
+// those paths, and the worker applies it only if it has them.
 package inherit
 
 import (
@@ -30,7 +30,7 @@ const maxTotalBytes = 64 << 10
 type Shell struct {
 	env     map[string]string
 	project []string // the project's paths
-	own     []string // the directories that a worker may lack: the home and the activated environments
+	own     []string // the directories that a worker may lack: the home, Homebrew and the activated environments
 }
 
 // NewShell examines the NAME=VALUE entries of os.Environ, for a project with the given paths.
@@ -38,10 +38,10 @@ func NewShell(entries, project []string) *Shell {
 	s := &Shell{env: map[string]string{}, project: project}
 	for _, entry := range entries {
 		name, value, _ := strings.Cut(entry, "=")
-		s.env[name] = value
+		s.env[name] = s.withoutPartsOfHost(name, value)
 	}
 
-	for _, name := range []string{"HOME", "USERPROFILE", "CONDA_PREFIX", "VIRTUAL_ENV"} {
+	for _, name := range []string{"HOME", "USERPROFILE", "CONDA_PREFIX", "VIRTUAL_ENV", "HOMEBREW_PREFIX"} {
 		dir := filepath.Clean(s.env[name])
 		if !filepath.IsAbs(dir) || filepath.Dir(dir) == dir { // a system account has / as its home
 			continue
@@ -71,7 +71,7 @@ func (s *Shell) Variables(isGiven func(name string) bool) inherited.Variables {
 		default:
 			total += len(value)
 			v.Values[name] = value
-			if paths := s.ownPaths(value); paths != nil {
+			if paths := append(s.ownPaths(value), s.ownTool(name)...); paths != nil {
 				v.Paths[name] = paths
 			}
 		}
@@ -102,6 +102,34 @@ func (s *Shell) ownPaths(value string) (paths []string) {
 		}
 		value = value[at+len(path):]
 	}
+}
+
+// tool matches the variables with which builds choose a program.
+var tool = names(`CC CXX CPP FC F77 F9[05] GFORTRAN GXX GCC(_AR|_NM|_RANLIB)? LD AR AS NM RANLIB STRIP OBJCOPY OBJDUMP READELF LIBTOOL`,
+	`INSTALL_NAME_TOOL .*_FOR_BUILD .*_(WRAPPER|LAUNCHER|LINKER)`)
+
+// ownTool returns the program that a variable such as CC names, if the user's PATH finds it in one of
+// the user's own directories.
+func (s *Shell) ownTool(name string) []string {
+	program, _, _ := strings.Cut(s.env[name], " ")
+	if !tool.MatchString(name) || filepath.Base(program) != program {
+		return nil
+	}
+
+	for _, dir := range filepath.SplitList(s.env["PATH"]) {
+		if file := filepath.Join(dir, program); isFile(file) {
+			if s.ownPaths(file) == nil {
+				return nil
+			}
+			return []string{program}
+		}
+	}
+	return nil
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
 }
 
 // pathAt returns the path with which text begins, and which is at least minBytes long. A name may

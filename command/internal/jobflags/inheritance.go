@@ -23,7 +23,8 @@ func (o *Job) InheritVariables(e *cmdutil.Env, t *tasks.Task, isSecured bool) {
 		_, isSecret := t.SecretEnv[name]
 		return isPlain || isSecret
 	}
-	inherited.Set(t, o.shell(e).Variables(isGiven))
+	o.Inherited = o.shell(e).Variables(isGiven)
+	inherited.Set(t, o.Inherited)
 }
 
 // Credentials lists the user's variables that may contain a credential, if the job has a project.

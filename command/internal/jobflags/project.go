@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -31,6 +32,8 @@ type ProjectOptions struct {
 	inheritsEnv bool
 	discard     []string
 	cacheDirs   []string
+
+	Inherited inherited.Variables // set by InheritVariables
 
 	located    *tasks.Project // set by LocateProject
 	ownOutputs []fs.FileInfo

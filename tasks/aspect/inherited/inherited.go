@@ -24,7 +24,8 @@ import (
 type Variables struct {
 	Values map[string]string `json:"values,omitempty"`
 
-	// Paths lists, by variable, the paths in its value that only the submitter's host may have.
+	// Paths lists, by variable, the paths in its value that only the submitter's host may have. A name
+	// without a directory is a program in PATH.
 	Paths map[string][]string `json:"paths,omitempty"`
 
 	// Withheld lists the variables whose values aren't sent, such as credentials.

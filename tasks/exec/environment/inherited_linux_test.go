@@ -82,3 +82,17 @@ func TestLineThatNeedsAMissingVariableDoesNotStart(t *testing.T) {
 		t.Errorf("the task ends with %v: %s, want advice on -secret-env", out.Code, out.Text)
 	}
 }
+
+func TestVariableThatNamesAToolNeedsIt(t *testing.T) {
+	w := newProjectWorker(t, workerKind{})
+
+	a := w.attempt(`echo ${CC-no} ${LD-no}`)
+	inherited.Set(a.Task, inherited.Variables{
+		Values: map[string]string{"CC": "no-such-cc", "LD": "sh"},
+		Paths:  map[string][]string{"CC": {"no-such-cc"}, "LD": {"sh"}},
+	})
+
+	if got, _ := w.run(a, func() {}); got != "no sh" {
+		t.Errorf("the task prints %q, want no sh", got)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -77,6 +78,10 @@ func (h *heir) Allows(name string) bool {
 }
 
 func (h *heir) HasPath(path string) bool {
+	if filepath.Base(path) == path {
+		return h.hasProgram(path)
+	}
+
 	cfg := h.dir.cfg
 	if cfg.Image != nil {
 		return cfg.Image.HasPath(path)
@@ -84,6 +89,13 @@ func (h *heir) HasPath(path string) bool {
 
 	_, err := os.Stat(path)
 	return err == nil && cfg.permitsReading(path)
+}
+
+func (h *heir) hasProgram(name string) bool {
+	i := slices.IndexFunc(h.env, isEntryOf("PATH"))
+	return i >= 0 && slices.ContainsFunc(filepath.SplitList(h.env[i][len("PATH="):]), func(dir string) bool {
+		return filepath.IsAbs(dir) && h.HasPath(filepath.Join(dir, name))
+	})
 }
 
 func (h *heir) HasLocale(name string) bool {

@@ -40,7 +40,12 @@ from ._script import check_guard
 from ._script_source import read_script
 from ._spool import File, Spool
 from ._submitter import Submitter, View
-from ._variables import Variables, names_set_by, withheld_values
+from ._variables import (
+    Variables,
+    former_variables,
+    names_set_by,
+    withheld_values,
+)
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
@@ -400,6 +405,8 @@ def _connect(
     variables = dict(os.environ)
     if project:
         project.adapt(variables)
+    if not local:
+        variables |= former_variables()
 
     # Put the caller's Python first in PATH, as it has the caller's packages.
     # It may be inside the project.

@@ -42,6 +42,8 @@ CACHE_OF_LIBRARY = re.compile(
 # A shorter value may occur in ordinary data by chance.
 MIN_SEARCHED_LENGTH = 6
 
+FORMER = "_SCAGENT_WAS_"
+
 _AT_IMPORT = dict(os.environ)
 
 
@@ -119,6 +121,19 @@ def names_set_by(values: Iterable[str]) -> set[str]:
     return names
 
 
+def former_variables() -> dict[str, str]:
+    """Returns the inherited variables that the script has changed or removed.
+
+    Each name gets a prefix, with which the binary classifies the variable but
+    never sends it.
+    """
+    return {
+        FORMER + name: value
+        for name, value in _at_start().items()
+        if name.isidentifier() and os.environ.get(name) != value
+    }
+
+
 def withheld_values(names: list[str], given: list[str]) -> dict[str, bytes]:
     """Returns the inherited values of names that these -env values don't send.
 
@@ -129,7 +144,8 @@ def withheld_values(names: list[str], given: list[str]) -> dict[str, bytes]:
     return {
         name: os.fsencode(value)
         for name, value in _at_start().items()
-        if name in names and name not in copied and value not in literals
+        if name in names or FORMER + name in names
+        if name not in copied and value not in literals
         if len(value) >= MIN_SEARCHED_LENGTH
     }
 

@@ -221,6 +221,7 @@ class ReplayTest(ProgramCase):
             ("config.SCALE = T", {"API_TOKEN": ""}),
             ("config.SCALE = bytes(1 << 20) + T.encode()", []),
             ("config.SCALE = lambda: T", []),
+            ("config.SCALE = os.environ.pop('API_TOKEN')", []),
         ]:
             with self.subTest(top=top, env=env):
                 options = f"dict(local=False, env={env})"
