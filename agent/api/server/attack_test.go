@@ -346,14 +346,14 @@ func TestGetChangesNothing(t *testing.T) {
 	state := func() string {
 		return fmt.Sprint(len(b.List(tasks.ID{}, nil, 100)), b.Stats().Cancelled, string(b.State().Data), b.State().Available, b.State().Joined, b.State().Left, b.Store.Stats().Blobs)
 	}
-	notInBackend := []string{"/v1/tasks/{id}/files/{hash}", "/v1/keepers", "/v1/invitations", "/v1/here", "/v1/cache", "/v1/hosts", "/v1/runs/{id}/usage", "/v1/pool/jobs", "/v1/members/{id}/reservations", "/v1/backup"}
+	notInBackend := []string{"/v1/tasks/{id}/files/{hash}", "/v1/keepers", "/v1/invitations", "/v1/here", "/v1/cache", "/v1/hosts", "/v1/runs/{id}/usage", "/v1/pool/jobs", "/v1/members/{id}/reservations", "/v1/streams/{name}/progress", "/v1/backup"}
 	before := state()
 	for _, r := range server.Routes() {
 		if r.Method != "GET" && r.Method != "HEAD" {
 			continue
 		}
 		for _, id := range []tasks.ID{s.Run, s.Tasks[0].ID} {
-			a, through := send(t, h, r.Method, strings.NewReplacer("{id}", id.String(), "{hash}", hash).Replace(r.Pattern), func(r *http.Request) {
+			a, through := send(t, h, r.Method, strings.NewReplacer("{id}", id.String(), "{hash}", hash, "{name}", hash).Replace(r.Pattern), func(r *http.Request) {
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(`{"available":false,"addrs":["a"]}`)), 33
 				r.Header.Set("Content-Type", "application/json")
 			})

@@ -196,10 +196,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 
 	return d.RunAndExplain(ctx, a, s, func() tasks.Outcome {
 		out := d.runWithCacheDirs(ctx, a, s, func() tasks.Outcome {
-			finishInput := d.takeOfferedInput(ctx, a, s)
-			out := do(d, s)
-			finishInput(&out)
-			return out
+			return d.runWithOfferedInput(ctx, a, s, do)
 		})
 		if err := in.broken(); err != nil && out.Code == tasks.OK {
 			out.Code = tasks.Failed

@@ -10,12 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// takeOfferedInput gives s the standard input that the task's submitter offers. If it offers none to
-// this worker, s keeps its unreadable input. The caller must call finish after the program.
-func (d *Dir) takeOfferedInput(ctx context.Context, a *tasks.Attempt, s *process.Spec) (finish func(*tasks.Outcome)) {
+// runWithOfferedInput calls do, after giving s the standard input that the task's submitter offers. If
+// it offers none to this worker, s keeps its unreadable input.
+func (d *Dir) runWithOfferedInput(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	name := programs.OfferedInput(a.Task)
 	if name == "" || d.cfg.Submitters == nil {
-		return func(*tasks.Outcome) {}
+		return do(d, s)
 	}
 
 	in, err := offered.Open(ctx, d.cfg.Submitters, a.CallerID, name)
@@ -23,7 +23,7 @@ func (d *Dir) takeOfferedInput(ctx context.Context, a *tasks.Attempt, s *process
 		if a.Logger != nil {
 			a.Logger.Debug("worker: the task gets no standard input", "task", a.ID, "err", err)
 		}
-		return func(*tasks.Outcome) {}
+		return do(d, s)
 	}
 
 	if u := d.cfg.User; u != nil {
@@ -31,18 +31,18 @@ func (d *Dir) takeOfferedInput(ctx context.Context, a *tasks.Attempt, s *process
 	}
 	s.Stdin = in.Pipe
 
-	return func(out *tasks.Outcome) {
-		hasRead, err := in.Close()
-		if err != nil && (out.Code == tasks.OK || out.Code == tasks.Exit) {
-			out.Code = tasks.Failed
-			out.Fault = tasks.FaultFinal // another attempt would find no input
-			out.Text = fmt.Sprintf("standard input was interrupted: %v", err)
-		}
-
-		if hasRead {
-			cause := out.Cause.OrZero()
-			cause.ReadOfferedInput = true
-			out.Cause = &cause
-		}
+	out := do(d, s)
+	hasRead, err := in.Close()
+	if err != nil && (out.Code == tasks.OK || out.Code == tasks.Exit) {
+		out.Code = tasks.Failed
+		out.Fault = tasks.FaultFinal // another attempt would find no input
+		out.Text = fmt.Sprintf("standard input was interrupted: %v", err)
 	}
+
+	if hasRead {
+		cause := out.Cause.OrZero()
+		cause.ReadOfferedInput = true
+		out.Cause = &cause
+	}
+	return out
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/internal/processor"
 )
@@ -30,9 +31,13 @@ func (r *Runner) addHashSeed(h *home, a *tasks.Attempt) {
 	}
 }
 
-// usesSeedOfRun reports whether t is a call of an executor, for which neither this host nor the image sets a seed.
+// usesSeedOfRun reports whether t is a call of an executor, for which no seed is set by this host, the
+// image or the submitter's shell.
 func (r *Runner) usesSeedOfRun(t *tasks.Task) bool {
 	if _, isSet := r.cfg.Env[hashSeedVariable]; isSet || !opaque.IsOfPythonPackage(t) {
+		return false
+	}
+	if _, isInherited := inherited.Of(t).Values[hashSeedVariable]; isInherited {
 		return false
 	}
 	if t.Image == nil {
