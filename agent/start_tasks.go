@@ -97,7 +97,7 @@ func (a *Agent) openWorker(ctx context.Context) (err error) {
 		return nil
 	}
 
-	a.runners, err = host.OpenRunners(ctx, a.hostConfig(), a.access.Secured(), a.functions)
+	a.runners, err = host.OpenRunners(a.hostConfig(), a.access.Secured(), a.functions)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (a *Agent) openWorker(ctx context.Context) (err error) {
 	a.document.Kinds = words[string](a.runners.Kinds())
 	a.health.Fitness = a.runners.Work
 	a.openMounts()
-	a.gpus = a.runners.GPUs
+	a.gpus = host.FindGPUs(ctx, a.hostConfig())
 
 	if a.worker, err = worker.New(a.workerConfig()); err != nil {
 		return err

@@ -69,6 +69,15 @@ func (i *Image) IsSnapshot() bool {
 	return i != nil && slices.ContainsFunc(i.Variants, func(v ImageVariant) bool { return v.Snapshot })
 }
 
+// CheckNeed is part of Submission.Validate. It returns an error that wraps ErrBadTask if t can't
+// use the resources in need, a value of Options.Need. A task in an image can't use a GPU.
+func (t *Task) CheckNeed(need string) error {
+	if t.Image != nil && NeedsOf(need, 1)[GPU] > 0 {
+		return bad("a task in an image can't use a GPU; hint: run it without the image, or without needing gpu")
+	}
+	return nil
+}
+
 // validate returns an error for the first invalid field of i, which may be nil.
 func (i *Image) validate() error {
 	if i == nil {

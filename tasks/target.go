@@ -380,6 +380,9 @@ func (s *Submission) Validate() error {
 	if err := s.Task.Validate(); err != nil {
 		return err
 	}
+	if err := s.Task.CheckNeed(s.Options.Need); err != nil {
+		return err
+	}
 	if err := s.Task.CheckKeepFailed(&s.Options); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"errors"
 	"io/fs"
 	"slices"
 	"strings"
@@ -11,8 +10,7 @@ import (
 const (
 	nvidiaDevicePrefix = "dev/nvidia" // followed by the card's minor number
 	nvidiaControl      = "dev/nvidiactl"
-	nvidiaUVM          = "dev/nvidia-uvm"       // CUDA finds no card without it
-	nvidiaUVMTools     = "dev/nvidia-uvm-tools" // for profilers
+	nvidiaUVM          = "dev/nvidia-uvm" // CUDA finds no card without it
 	amdDevice          = "dev/kfd"
 	wslDevice          = "dev/dxg"
 )
@@ -97,54 +95,4 @@ func (s *GPUs) ModprobeArgs() (runs [][]string) {
 func (s *GPUs) lacks(file string) bool {
 	_, err := fs.Stat(s.root, file)
 	return err != nil
-}
-
-// DevicesOf returns the device files that a program in an image needs for the GPUs with these
-// numbers, and whether it also needs NVIDIA's libraries. The error says why an image can't use one
-// of the GPUs.
-//
-// A number in a list of visible devices counts the cards that the program can open. So a GPU that is
-// selected by number needs the files of all its vendor's cards, or the number would change.
-func (s *GPUs) DevicesOf(numbers []int) (devices []string, isNVIDIA bool, err error) {
-	for _, n := range numbers {
-		g := &s.Offered[n]
-		devices = append(devices, s.neededDevices(g)...)
-		if g.Variable != CUDADevices {
-			continue
-		}
-
-		if err := s.checkForImage(g); err != nil {
-			return nil, false, err
-		}
-		isNVIDIA = true
-
-		if !s.isIdentified(g) {
-			devices = append(devices, s.devices[CUDADevices]...)
-		}
-		if !s.lacks(nvidiaUVMTools) {
-			devices = append(devices, nvidiaUVMTools)
-		}
-	}
-
-	slices.Sort(devices)
-	return slices.Compact(devices), isNVIDIA, nil
-}
-
-// checkForImage returns an error if one of NVIDIA's GPUs needs more than its device files.
-func (s *GPUs) checkForImage(g *GPU) error {
-	switch {
-	case s.inWSL:
-		return errors.New("images can't use a GPU in WSL")
-	case len(s.devices[CUDADevices]) == 0:
-		return errors.New("NVIDIA's driver describes no card on this worker")
-	case strings.HasPrefix(g.Value, "MIG-") || s.hasMIGInstances(g):
-		return errors.New("images can't use a card that is divided with MIG")
-	}
-	return nil
-}
-
-func (s *GPUs) hasMIGInstances(g *GPU) bool {
-	minor := strings.TrimPrefix(g.device, nvidiaDevicePrefix)
-	instances, _ := fs.Glob(s.root, "proc/driver/nvidia/capabilities/gpu"+minor+"/mig/gi*") // fails only for a bad pattern
-	return len(instances) > 0
 }

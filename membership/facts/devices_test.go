@@ -101,34 +101,3 @@ func TestOnlyWSLRunsNvidiaSMIToFindCards(t *testing.T) {
 		t.Errorf("offered %q without /dev/dxg, want nothing", got)
 	}
 }
-
-func TestImageGetsDevicesOfItsCards(t *testing.T) {
-	divided := machine{"proc/driver/nvidia/capabilities/gpu1/mig/gi7/access": ""}
-
-	for _, c := range []struct {
-		name   string
-		host   machine
-		env    string
-		number int
-		want   string // the sorted devices, or a part of the error
-	}{
-		{"by UUID", threeNVIDIA, "", 1, "dev/nvidia-uvm dev/nvidia1 dev/nvidiactl"},
-		{"by number", threeNVIDIA, "CUDA=2", 0, "dev/nvidia-uvm dev/nvidia0 dev/nvidia1 dev/nvidia2 dev/nvidiactl"},
-		{"AMD", amd(instinct, instinct), "", 1, "dev/dri/renderD128 dev/dri/renderD129 dev/kfd"},
-		{"MIG instance", threeNVIDIA, "CUDA=MIG-12", 0, "MIG"},
-		{"divided card", threeNVIDIA.with(divided), "", 1, "MIG"},
-		{"whole card beside it", threeNVIDIA.with(divided), "", 0, "dev/nvidia-uvm dev/nvidia0 dev/nvidiactl"},
-	} {
-		devices, isNVIDIA, err := find(bareHost.with(c.host).files(), c.env).DevicesOf([]int{c.number})
-		if err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: DevicesOf fails with %v, want %s", c.name, err, c.want)
-		}
-		if got := strings.Join(devices, " "); err == nil && (got != c.want || isNVIDIA == (c.name == "AMD")) {
-			t.Errorf("%s: DevicesOf = %s, %t, want %s", c.name, got, isNVIDIA, c.want)
-		}
-	}
-
-	if _, _, err := FindGPUs(wsl(idle4090, "")).DevicesOf([]int{0}); err == nil || !strings.Contains(err.Error(), "WSL") {
-		t.Errorf("in WSL: DevicesOf fails with %v, want a refusal", err)
-	}
-}

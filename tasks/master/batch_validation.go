@@ -58,7 +58,11 @@ func (b *Batch) check(t *tasks.Task) error {
 		return err
 	}
 
-	if _, err := opaque.OptionsOf(t, b.Options); err != nil {
+	options, err := opaque.OptionsOf(t, b.Options)
+	if err != nil {
+		return err
+	}
+	if err := t.CheckNeed(options.Need); err != nil {
 		return err
 	}
 	return checkJobInputs(b.Options.Start, t)

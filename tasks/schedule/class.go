@@ -92,9 +92,6 @@ type key struct {
 	callee      calleeKey
 }
 
-// gpuInImageSince is the first release whose workers give an image a GPU.
-const gpuInImageSince = 13
-
 // maxIdleClasses is how many empty classes are kept in case similar tasks are submitted.
 const maxIdleClasses = 16
 
@@ -125,9 +122,6 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
 	k.cacheDirs = cacheDirsOf(&sub.Task)
-	if sub.Task.Image != nil && tasks.NeedsOf(k.need, k.slots)[tasks.GPU] > 0 {
-		k.release = gpuInImageSince
-	}
 	if isLone(sub, group) {
 		k.lone = true
 		k.from = sub.Options.From

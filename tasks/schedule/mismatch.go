@@ -38,7 +38,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	case w.Info.TooOld:
 		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this pool"}
 	case w.Info.Release < k.release:
-		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "a GPU in an image"}
+		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this job"}
 	case !slices.Contains(w.Info.Kinds, k.kind):
 		return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(k.kind)}
 	case k.ship != "" && k.ship != w.Info.Ships:

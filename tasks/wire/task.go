@@ -62,7 +62,6 @@ var ErrBadSpec = errors.New("not a task")
 //	44      HOME is the real home of the user who runs the task
 //	45      patterns for the paths of the project whose changes are not returned
 //	46      the interpreter is the shell of the line
-//	47      the task uses a GPU in its image
 //	64      modification times of the inputs
 //	65      pack outputs
 //	66      no submodules
@@ -176,9 +175,8 @@ const (
 	fieldHostHome         = 44
 	fieldDiscard          = 45
 	fieldOwnShell         = 46
-	fieldGPUInImage       = 47 // an agent that ignored it would run the task on the CPU
 
-	lastRequiredField = fieldGPUInImage
+	lastRequiredField = fieldOwnShell
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64

@@ -146,7 +146,6 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 	case fieldHostHome:
 		t.HostHome = true
 	case fieldOwnShell: // fieldInterpreter says the same
-	case fieldGPUInImage: // fieldImage and fieldNeed say the same
 	case fieldDiscard:
 		t.Discard = d.texts()
 	case fieldEntrypoint:

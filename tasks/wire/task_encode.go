@@ -84,7 +84,6 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 	b = flagField(b, fieldHostHome, t.HostHome)
 	b = listField(b, fieldDiscard, t.Discard, appendBytes[string])
 	b = flagField(b, fieldOwnShell, t.Kind == tasks.Command && t.Interpreter != "")
-	b = flagField(b, fieldGPUInImage, t.Image != nil && tasks.NeedsOf(t.Need, 1)[tasks.GPU] > 0)
 
 	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
 	if slices.ContainsFunc(t.Inputs, hasTime) {

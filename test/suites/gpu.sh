@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Compares tasks on a real NVIDIA card with local runs. The pool is a laptop without a GPU and a worker, both on loopback.
 #
-#   test/suites/gpu.sh [results] [memory] [image] [kernels]    default: all
+#   test/suites/gpu.sh [results] [memory] [kernels]    default: all
 #
 # It needs an otherwise idle card, a python3 with PyTorch, a C compiler, and permission to mount. SCAGENT names a binary to
-# test in place of a new build. The part "image" takes a snapshot of the host's programs, which needs their size in TMPDIR.
+# test in place of a new build.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
 
@@ -82,7 +82,7 @@ card() {
 }
 card_is() { [ "$(card)" = "$1" ]; }
 
-# check_memory [FLAG...] stops a task in three ways.
+# check_memory stops a task in three ways.
 check_memory() {
   local job
   # hold FLAG... starts a task that takes half of the card's memory.
@@ -91,35 +91,21 @@ check_memory() {
     await card_is held || expect "memory of a running task" free held
   }
 
-  hold "$@"
+  hold
   laptop scagent cancel -q "$job"
   laptop scagent wait -q "$job" 2>/dev/null
-  expect "memory after cancel $*" "$(card)" free
+  expect "memory after cancel" "$(card)" free
 
-  hold -timeout 15s "$@"
+  hold -timeout 15s
   laptop scagent wait -q "$job" 2>/dev/null
-  expect "memory after a timeout $*" "$(card)" free
+  expect "memory after a timeout" "$(card)" free
 
-  hold "$@"
+  hold
   kill -KILL "$worker"
   wait "$worker" 2>/dev/null
   await card_is free
-  expect "memory after a killed agent $*" "$(card)" free
+  expect "memory after a killed agent" "$(card)" free
   start_worker
-}
-
-check_image() {
-  local loss
-  loss=$(locally train)
-  expect "the card in an image" "$(submit -image mine nvidia-smi -L)" "$(nvidia-smi -L)"
-  expect "loss in an image" "$(submit -image mine -project python3 programs.py train)" "$loss"
-  expect "loss of a call in an image" "$(laptop python3 programs.py call train mine)" "$loss"
-  expect "a setup's GPU" "$(submit -image mine -setup 'nvidia-smi -L >seen' cat seen)" "$(nvidia-smi -L)"
-  expect "driver files in a setup's layer" "$(find "$work/worker" -path '*/kept/root/*' -name '*nvidia*' ! -type d | wc -l)" 0
-  expect "devices without -need" "$(laptop scagent submit -image mine -shell 'ls /dev | grep -c nvidia; true')" 0
-
-  expect_cached "in an image" "$(locally train_compiled)" submit -image mine -project python3 programs.py train_compiled
-  check_memory -image mine
 }
 
 # expect_cached WHAT LOCAL COMMAND... runs a command twice. LOCAL is the output of a local run.
@@ -158,7 +144,7 @@ await laptop scagent info
 start_worker
 
 nvidia-smi --query-gpu=name,driver_version --format=csv,noheader
-[ $# -gt 0 ] || set -- results memory image kernels
+[ $# -gt 0 ] || set -- results memory kernels
 for part in "$@"; do
   "check_$part"
 done

@@ -78,6 +78,8 @@ type Context struct {
 	HasImage bool
 	// HasPath says that the job sets PATH, as with -env PATH.
 	HasPath bool
+	// NeedsGPU says that the job has -need gpu, which rules out images.
+	NeedsGPU bool
 	// IsCall is set if the task is a function call from the Python or Node.js package.
 	IsCall bool
 	// OmitsFailures says that the errors of tasks are not printed.

@@ -24,6 +24,17 @@ const AdviceOnPath = "; hint: if the workers have it at the same path, add -env 
 // standardDirs are in the PATH of nearly every worker, so -env PATH wouldn't help to find their programs.
 var standardDirs = []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
 
+// AdviceOnSetup replaces AdviceOnPrograms for a task that needs a GPU, because it can't run in an image.
+const AdviceOnSetup = "; hint: to install it on each worker, use -setup"
+
+// AdviceFor returns AdviceOnSetup for a task that needs a GPU, and AdviceOnPrograms for any other.
+func AdviceFor(needsGPU bool) string {
+	if needsGPU {
+		return AdviceOnSetup
+	}
+	return AdviceOnPrograms()
+}
+
 // AdviceOnPrograms returns the hint to append to a message about a program that workers lack. It is
 // empty if this host doesn't support -image mine.
 func AdviceOnPrograms() string {
@@ -90,9 +101,9 @@ func (r *reading) adviceOn(name string) string {
 	case r.hasImage() || r.IsCall:
 		return "; hint: install it there"
 	case !r.HasPath && isInOwnPath(name):
-		return AdviceOnPath + AdviceOnPrograms()
+		return AdviceOnPath + AdviceFor(r.NeedsGPU)
 	}
-	return AdviceOnPrograms()
+	return AdviceFor(r.NeedsGPU)
 }
 
 // isInOwnPath reports whether this host finds a program in a directory that the user has added to PATH.

@@ -25,3 +25,17 @@ func TestMissingProgramFromOwnPathAdvisesPathFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestTaskWithGPUIsNotAdvisedAnImage(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	if err := os.WriteFile(filepath.Join(dir, "python"), nil, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	task := &api.TaskStatus{Worker: "n1", Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "python"}}
+
+	got := Of(task, Context{NeedsGPU: true})
+	if len(got) != 1 || !strings.HasSuffix(got[0].Text, "on n1"+AdviceOnPath+AdviceOnSetup) {
+		t.Errorf("Of = %+v, want advice on -env PATH and -setup", got)
+	}
+}

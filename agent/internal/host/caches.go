@@ -35,7 +35,6 @@ func (r *Runners) openCaches(cfg *Config) {
 		Work:      r.Work,
 		Budget:    cfg.Budget,
 		Mounts:    environment.MountRules{Resolve: cfg.Policy.ResolveMount, Private: cfg.Private},
-		GPU:       func(numbers []int) (*sandbox.GPU, error) { return gpuForImage(cfg, r.GPUs, numbers) },
 		System:    sync.OnceValue(systemName),
 		Temporary: cfg.Temporary || cfg.Network != port.Machine,
 		Logger:    cfg.Logger,

@@ -20,8 +20,8 @@ var Root = "/"
 // driverTimeout limits how long each of the driver's programs may delay the agent's start.
 const driverTimeout = 10 * time.Second
 
-// findGPUs returns the GPUs that a worker offers, and makes their devices ready for tasks.
-func findGPUs(ctx context.Context, cfg *Config) *facts.GPUs {
+// FindGPUs returns the GPUs that a worker offers, and makes their devices ready for tasks.
+func FindGPUs(ctx context.Context, cfg *Config) *facts.GPUs {
 	gpus := facts.FindGPUs(facts.System{
 		Root:      os.DirFS(Root),
 		LookupEnv: os.LookupEnv,

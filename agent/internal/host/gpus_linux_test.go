@@ -47,7 +47,7 @@ func TestCardOfAnotherGroupIsNotOffered(t *testing.T) {
 	}
 
 	cfg.User = &process.User{Name: "tasks", UID: 54320, GID: 54320}
-	r := NewResources(cfg, facts.Facts{}, nil, findGPUs(t.Context(), cfg))
+	r := NewResources(cfg, facts.Facts{}, nil, FindGPUs(t.Context(), cfg))
 	if got := r.gpus.Working(); got != nil {
 		t.Errorf("Working = %v, want no GPU", got)
 	}
@@ -78,12 +78,12 @@ func TestAgentHasMissingDeviceCreated(t *testing.T) {
 	})
 
 	t.Setenv("PATH", t.TempDir())
-	if gpus := findGPUs(t.Context(), cfg); len(gpus.Offered) != 1 || !strings.Contains(log.String(), "nvidia-modprobe -u -c=0") {
+	if gpus := FindGPUs(t.Context(), cfg); len(gpus.Offered) != 1 || !strings.Contains(log.String(), "nvidia-modprobe -u -c=0") {
 		t.Errorf("without the helper: offered %v, and the log is %q; want the card, and the command", gpus.Offered, log)
 	}
 
 	t.Setenv("PATH", filepath.Join(Root, "bin"))
-	findGPUs(t.Context(), cfg)
+	FindGPUs(t.Context(), cfg)
 	if args, err := os.ReadFile(filepath.Join(Root, "dev/nvidia-uvm")); string(args) != "-u -c=0\n" {
 		t.Errorf("nvidia-modprobe got %q (%v), want -u -c=0", args, err)
 	}

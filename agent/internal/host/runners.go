@@ -2,12 +2,10 @@ package host
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/environment"
@@ -29,7 +27,6 @@ import (
 type Runners struct {
 	ByKind map[tasks.Kind]worker.Runner // the runners that the policy allows
 	Work   workdir.Config               // settings for work directories
-	GPUs   *facts.GPUs
 
 	Interpreters *interpreter.Runner
 	Environments *environment.Cache
@@ -43,8 +40,8 @@ type Runners struct {
 
 // OpenRunners opens the supervisor, and creates a runner for each kind of task. secured says that
 // the pool has a secret or certificates.
-func OpenRunners(ctx context.Context, cfg *Config, secured bool, functions *function.Registry) (*Runners, error) {
-	r := &Runners{GPUs: findGPUs(ctx, cfg), processes: children.New()}
+func OpenRunners(cfg *Config, secured bool, functions *function.Registry) (*Runners, error) {
+	r := &Runners{processes: children.New()}
 
 	var err error
 	if r.supervisor, err = supervisor.Open(supervisorConfig(cfg)); err != nil {

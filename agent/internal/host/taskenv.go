@@ -52,9 +52,6 @@ func taskEnv(cfg *Config) map[string]string {
 
 	if _, isPassed := env[libraryPath]; !isPassed && os.Getenv(libraryPath) != "" {
 		cfg.Logger.Info("agent: tasks don't inherit a variable that programs may need (pass it with -task-env)", "name", libraryPath)
-		if dir := unlistedDriverDir(); dir != "" {
-			env[libraryPath] = dir
-		}
 	}
 	return env
 }

@@ -55,11 +55,12 @@ type Job struct {
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
-	// HasImage, HasPath and HowToKeep describe the job for the notes about its tasks, and are copied
-	// to notice.Context. NameOf returns the name that those notes use for a task. The default is the
-	// task's label.
+	// HasImage, HasPath, NeedsGPU and HowToKeep describe the job for the notes about its tasks, and
+	// are copied to notice.Context. NameOf returns the name that those notes use for a task. The
+	// default is the task's label.
 	HasImage  bool
 	HasPath   bool
+	NeedsGPU  bool
 	HowToKeep func(name string) string
 	NameOf    func(*api.StreamEvent) string
 
@@ -211,7 +212,7 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 	j.Mu.Lock()
 	j.Printer.End()
 	j.Out.Notices.Finish()
-	j.programs.reportBuilds(j.Out)
+	j.programs.reportBuilds(j.Out, j.NeedsGPU)
 	j.reuse.report(j.Out, j.Reuses)
 	j.Mu.Unlock()
 
@@ -291,7 +292,7 @@ func (j *Job) showNotices(end Ending) {
 		return
 	}
 
-	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HasPath: j.HasPath}
+	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HasPath: j.HasPath, NeedsGPU: j.NeedsGPU}
 	known.HowToKeep = j.HowToKeep
 	known.OmitsFailures = j.Out.Quiet
 	if j.NameOf != nil && end.Result.Notice != "" { // the name is needed only for the task's own notice

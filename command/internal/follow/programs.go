@@ -31,8 +31,8 @@ func nilIfZero(c tasks.Cause) *tasks.Cause {
 }
 
 // reportBuilds is called after the last result.
-func (w *programWatch) reportBuilds(out *Streams) {
-	if line := w.builds.Line(); line != "" {
+func (w *programWatch) reportBuilds(out *Streams, needsGPU bool) {
+	if line := w.builds.Line(needsGPU); line != "" {
 		out.Warn("%s", line)
 	}
 }

@@ -49,7 +49,7 @@ func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile
 	case h.o.ImageName() != "" || !canRun(interpreter):
 		return ""
 	}
-	return printable.Text(fmt.Sprintf("%s needs %s, which may be missing on %s%s", file, interpreter, t.Worker, notice.AdviceOnPrograms()))
+	return printable.Text(fmt.Sprintf("%s needs %s, which may be missing on %s%s", file, interpreter, t.Worker, notice.AdviceFor(h.o.NeedsGPU())))
 }
 
 func aboutLineEnds(script string) string {

@@ -61,7 +61,7 @@ func (o *Job) UseActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, sent *proje
 		i := slices.IndexFunc(environments, func(env activatedEnvironment) bool { return env.provides(file) })
 		if i >= 0 {
 			text := fmt.Sprintf("the task won't use %s from your %s", name, environments[i].title)
-			o.warnOf(e, text+notice.AdviceOnPath+notice.AdviceOnPrograms())
+			o.warnOf(e, text+notice.AdviceOnPath+notice.AdviceFor(o.NeedsGPU()))
 			return
 		}
 	}

@@ -55,6 +55,8 @@ func (o *Job) CheckImage() error {
 		return fmt.Errorf("-image can't be used with %s, because the function runs inside the agent; hint: run a command instead", functions[0])
 	case o.Flags.IsSet("dir"):
 		return errors.New("-image can't be used with -dir, because it hides the worker's directories; hint: upload files with -in")
+	case o.NeedsGPU():
+		return errors.New("-image can't be used with -need gpu, because tasks in an image can't use a GPU; hint: install your programs with -setup, or add -env PATH if the workers have them at the same path")
 	}
 	return nil
 }
@@ -145,3 +147,6 @@ func (l *pullLine) clear() {
 
 // draw replaces the line.
 func (l *pullLine) draw(text string) { fmt.Fprintf(l.to, "\r%s\x1b[K", text) }
+
+// NeedsGPU reports whether -need asks for a GPU. Such a task can't run in an image.
+func (o *Job) NeedsGPU() bool { return o.need[tasks.GPU] > 0 }

@@ -159,6 +159,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		Reuses:    m.reuse != nil,
 		HasImage:  m.o.ImageName() != "",
 		HasPath:   m.o.SetsVariable("PATH"),
+		NeedsGPU:  m.o.NeedsGPU(),
 		Flushed:   func() error { return cmp.Or(m.saved.removePrinted(), m.log.out.Flush()) },
 		Mu:        wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {

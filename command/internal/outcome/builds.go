@@ -44,7 +44,7 @@ func (b *Builds) of(program string) map[string][]string {
 
 // Line returns a message that lists each program that had several builds, with the workers that ran
 // each build. It returns "" if there is no such program.
-func (b *Builds) Line() string {
+func (b *Builds) Line(needsGPU bool) string {
 	var mixed []string
 	for _, program := range b.programs {
 		if byBuild := b.workers[program]; len(byBuild) > 1 {
@@ -55,7 +55,7 @@ func (b *Builds) Line() string {
 	if len(mixed) == 0 {
 		return ""
 	}
-	return "tasks ran different builds of " + strings.Join(mixed, " and of ") + notice.AdviceOnPrograms()
+	return "tasks ran different builds of " + strings.Join(mixed, " and of ") + notice.AdviceFor(needsGPU)
 }
 
 func describeBuilds(byBuild map[string][]string) string {

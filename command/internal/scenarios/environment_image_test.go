@@ -167,6 +167,9 @@ func TestJobKeepsItsDigestUnlessRetryNamesAnImage(t *testing.T) {
 			u.run(true, "cancel "+job)
 			u.wantDigest(u.run(true, "retry "+job), first)
 			u.wantDigest(u.run(true, "retry -image "+registrytest.Reference+" "+job), second)
+
+			u.run(false, "retry -need gpu=1 "+job)
+			u.wantSaid("can't use a GPU")
 		})
 	}
 }
@@ -179,6 +182,7 @@ func TestFlagsThatExcludeAnImageAreRefusedBeforeThePull(t *testing.T) {
 			"map -image %s -dir /srv/{} true ::: a": "-image can't be used with -dir",
 			"submit -image %s -js x=>x":             "-image can't be used with -js",
 			"map -image %s -func f ::: 1":           "-image can't be used with -func",
+			"submit -image %s -need gpu=1 true":     "-image can't be used with -need gpu",
 			"submit -image %s.tar true":             "no such file",
 		} {
 			u.run(false, fmt.Sprintf(line, registrytest.Reference))

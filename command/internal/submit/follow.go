@@ -77,6 +77,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		Reuses:    f.o.RunOptions.Reuse,
 		HasImage:  f.o.ImageName() != "",
 		HasPath:   f.o.SetsVariable("PATH"),
+		NeedsGPU:  f.o.NeedsGPU(),
 		Cancel: func(ctx context.Context) error {
 			if !mayGrow && f.ended >= len(s.Tasks) {
 				return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
-	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -36,9 +35,6 @@ type Config struct {
 	Images *rootfs.Cache
 	// Mounts limits which host directories a task may mount in its image.
 	Mounts MountRules
-	// GPU returns what an image needs from this host to use the GPUs in tasks.Attempt.GPUs, or the
-	// reason why it can't use them. It is required if attempts with an image have GPUs.
-	GPU func(numbers []int) (*sandbox.GPU, error)
 	// RunProgram replaces process.Run for setups on a test network. If it is nil, setups run as
 	// real processes.
 	RunProgram func(context.Context, *tasks.Attempt, *process.Spec) tasks.Outcome

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
 // compile imitates the compilers of kernels. It prints how many of them find what an earlier task has left.
@@ -25,8 +24,6 @@ func TestCompiledKernelsOutlastATask(t *testing.T) {
 	}
 
 	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
-		w.gpu = &sandbox.GPU{}
-
 		// The shell can't make directories as the real tools do, and an entry without one counts as empty.
 		addDirectory := func() {
 			entries, _ := filepath.Glob(w.state + "/homes/*/kept")

@@ -33,9 +33,6 @@ type projectWorker struct {
 	cacheBytes int64
 	env        map[string]string
 
-	gpu    *sandbox.GPU // what an image gets for a GPU
-	gpuErr error
-
 	budget *budget.Budget
 	work   workdir.Config
 	stop   func()
@@ -94,8 +91,7 @@ func (w *projectWorker) start() {
 	}
 
 	images := rootfs.New(rootfs.Config{Dir: w.state + "/images", User: w.work.User, Temporary: true})
-	gpu := func([]int) (*sandbox.GPU, error) { return w.gpu, w.gpuErr }
-	cache := environment.New(environment.Config{Root: w.state + "/env", Work: w.work, Images: images, GPU: gpu, Temporary: true})
+	cache := environment.New(environment.Config{Root: w.state + "/env", Work: w.work, Images: images, Temporary: true})
 	w.work.Environments = cache
 
 	w.stop = func() {

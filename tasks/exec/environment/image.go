@@ -25,8 +25,7 @@ type image struct {
 	login   string // the result of loginOf
 
 	hostDirs []sandbox.HostDir
-	private  []string     // from MountRules.Private
-	gpu      *sandbox.GPU // nil if the attempt has reserved none
+	private  []string // from MountRules.Private
 }
 
 // release ends an attempt's use of the image. If the attempt failed, it marks the image as suspect,
@@ -58,13 +57,6 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 		return nil, err
 	}
 
-	var gpu *sandbox.GPU
-	if len(a.GPUs) > 0 {
-		if gpu, err = c.cfg.GPU(a.GPUs); err != nil {
-			return nil, process.MountFailure(sandbox.GPUFailure(err))
-		}
-	}
-
 	unpacked, err := c.cfg.Images.Acquire(ctx, a, variant)
 	if err != nil {
 		return nil, err
@@ -74,7 +66,6 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 	img.login = loginOf(a.Task, variant)
 	img.hostDirs = hostDirs
 	img.private = c.cfg.Mounts.Private
-	img.gpu = gpu
 	return img, nil
 }
 
@@ -98,7 +89,6 @@ func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: d.ImageScratch()}
 	s.Box.Image.HostDirs = img.hostDirs
 	s.Box.Image.Private = img.private
-	s.Box.Image.GPU = img.gpu
 	s.Box.Image.Caches = d.Caches()
 	s.Box.Image.SharedCaches = d.SharedCaches()
 	if img.Listing != nil {
@@ -125,21 +115,6 @@ func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 			s.Env = append(withoutVariable(s.Env, name), entry)
 		}
 	}
-
-	// The libraries must match this host's kernel, so they precede any that the image has.
-	if img.gpu.HasDriver() {
-		s.Env = withFirstInList(s.Env, "LD_LIBRARY_PATH", sandbox.DriverLibraries)
-		s.Env = withFirstInList(s.Env, "PATH", sandbox.DriverPrograms)
-	}
-}
-
-// withFirstInList puts dir at the front of a variable that lists directories.
-func withFirstInList(env []string, name, dir string) []string {
-	list := dir
-	if others := variablesByName(env)[name]; others != "" {
-		list += ":" + others
-	}
-	return append(withoutVariable(env, name), name+"="+list)
 }
 
 // isOwnVariable reports whether the named variable is set by the task, by its resources or by

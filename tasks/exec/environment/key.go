@@ -65,9 +65,6 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 		if img.login != "" {
 			fmt.Fprintf(h, "login %q\n", img.login)
 		}
-		if img.gpu != nil { // installers such as conda choose builds for the CPU if they find no driver
-			fmt.Fprintln(h, "gpu")
-		}
 		for _, d := range img.hostDirs {
 			fmt.Fprintf(h, "mount %q %q\n", d.Source, d.Target)
 		}

@@ -86,9 +86,6 @@ type Image struct {
 	// CheckExposure).
 	Private []string
 
-	// GPU, if set, gives the program access to graphics cards.
-	GPU *GPU
-
 	// KeepsTmp keeps the entries of the image's own /tmp visible in the /tmp that the Box mounts
 	// over it.
 	KeepsTmp bool

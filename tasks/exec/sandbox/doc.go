@@ -41,9 +41,8 @@
 //	/dev     null, zero, full, random, urandom and tty; shm and pts are the image's own
 //
 // Image.HostDirs adds read-only directories from the host, and Image.Caches and Image.SharedCaches
-// add writable ones. Image.GPU adds devices and their driver. An image made from a snapshot may have
-// a View as its lowest layer, and its own files stay visible in /tmp and inside the project
-// (snapshot_linux.go).
+// add writable ones. An image made from a snapshot may have a View as its lowest layer, and its own
+// files stay visible in /tmp and inside the project (snapshot_linux.go).
 //
 // If the image has a symlink or file at /task, /tmp, /sys, /dev or /proc, it is replaced with a
 // directory. /etc gets copies of the host's resolv.conf and hosts, and entries for the task's user

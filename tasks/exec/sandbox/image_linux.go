@@ -27,12 +27,6 @@ func (o *order) enterImage() (merged *os.File, err error) {
 	}
 	defer closeAll(hostDirs)
 
-	driver, err := o.detachDriver()
-	if err != nil {
-		return nil, err
-	}
-	defer driver.Close() // harmless if it is nil
-
 	root := o.Box.Image.Scratch + "/root"
 	if err := o.mountRoot(root); err != nil {
 		return nil, err
@@ -52,9 +46,6 @@ func (o *order) enterImage() (merged *os.File, err error) {
 	if err := o.mountSystem(root); err != nil {
 		return nil, err
 	}
-	if err := o.Box.Image.GPU.mountDevices(root); err != nil {
-		return nil, err
-	}
 	if err := o.mountCaches(o.Box.Image.Caches, root+CachesDir); err != nil {
 		return nil, err
 	}
@@ -68,10 +59,7 @@ func (o *order) enterImage() (merged *os.File, err error) {
 	if err := pivot(root); err != nil {
 		return nil, err
 	}
-	if err := o.attachHostDirs(hostDirs); err != nil {
-		return nil, err
-	}
-	return merged, o.attachDriver(driver)
+	return merged, o.attachHostDirs(hostDirs)
 }
 
 // mountRoot mounts the layers of the image at root.
@@ -162,7 +150,10 @@ func mountDev(dev string) error {
 	}
 
 	for _, name := range devices {
-		if err := bindFile("/dev"+name, dev+name); err != nil {
+		if err := os.WriteFile(dev+name, nil, 0o666); err != nil {
+			return err
+		}
+		if err := mount("/dev"+name, dev+name, "", unix.MS_BIND, ""); err != nil {
 			return err
 		}
 	}

@@ -56,14 +56,6 @@ func bind(source, target string, attributes uint64) error {
 	return nil
 }
 
-// bindFile creates the file target, and mounts the file or device source on it.
-func bindFile(source, target string) error {
-	if err := os.WriteFile(target, nil, 0o666); err != nil {
-		return err
-	}
-	return mount(source, target, "", unix.MS_BIND, "")
-}
-
 // mount mounts the overlay at an absolute path. It changes the current directory.
 func (o *Overlay) mount(at string) error {
 	if o == nil || len(o.Lower) == 0 {

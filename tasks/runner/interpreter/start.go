@@ -80,7 +80,12 @@ func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *ho
 	}
 
 	wanted := strings.TrimSpace(lang.name + " " + a.Task.Callee.Version)
-	text := fmt.Sprintf("%s isn't available: %s; hint: install it, or use -interpreter or -image", wanted, strings.Join(reasons, ", "))
+	remedies := "-interpreter or -image"
+	if a.Env["SCAGENT_RESOURCE_GPU"] != "" { // a task with a GPU can't run in an image
+		remedies = "-interpreter, -setup or -env PATH"
+	}
+
+	text := fmt.Sprintf("%s isn't available: %s; hint: install it, or use %s", wanted, strings.Join(reasons, ", "), remedies)
 	out := tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: text}
 	out.Cause = &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: programs[0]}
 	addUsage(&out, &failed)

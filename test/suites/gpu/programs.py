@@ -45,11 +45,7 @@ def call(name: str, *options: str) -> str:
     """Calls one of the other programs through an executor."""
     import scagent
 
-    with scagent.Executor(
-        need={"gpu": 1},
-        project="project" in options,
-        image="mine" if "mine" in options else None,
-    ) as pool:
+    with scagent.Executor(need={"gpu": 1}, project="project" in options) as pool:
         return str(pool.submit(globals()[name]).result())
 
 
