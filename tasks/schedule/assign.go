@@ -39,6 +39,7 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 // assign gives the queued task t to w.
 func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.explainMounts(t)
+	t.Class.hasUsedMounts = t.Class.hasUsedMounts || w.canMount()
 
 	s.settleAnnouncement(t, w)
 	s.attractSiblings(t, w)

@@ -47,6 +47,7 @@ type Class struct {
 	ready []*Worker
 
 	hasExplainedMounts bool // see explainMounts
+	hasUsedMounts      bool // a task has gone to a worker that can mount; see leavesToMounts
 }
 
 // fit says how a worker matches a class.

@@ -38,9 +38,10 @@ func (c *Class) mountsKeepTaskOn(w *Worker) bool {
 func (w *Worker) canMount() bool { return w.Info.Images != "" }
 
 // leavesToMounts reports whether t, a task of a list, should avoid w because w can't mount its project
-// at the path that its files use, and another worker can.
+// at the path that its files use, and another worker can, or has run a task of the list.
 func (s *Scheduler) leavesToMounts(t *Task, w *Worker) bool {
-	return t.Class.key.keepsToMounts && t.Bound == nil && !w.canMount() && s.hasOther(t, (*Worker).canMount)
+	c := t.Class
+	return c.key.keepsToMounts && t.Bound == nil && !w.canMount() && (c.hasUsedMounts || s.hasOther(t, (*Worker).canMount))
 }
 
 // explainMounts reports the action KeptHere if t is the first task of its class, and leaves out a

@@ -65,6 +65,24 @@ func TestListThatUsesItsPathWaitsForWorkersThatMount(t *testing.T) {
 	}
 }
 
+func TestListKeepsWaitingAfterItsMountingWorkerHasLeft(t *testing.T) {
+	b := newHome([]int{8, 1}, 1)
+	asCall := func(_ *Task, s *tasks.Submission) {
+		s.Task.Kind = tasks.Python
+		s.Task.Callee = &tasks.Callee{}
+	}
+
+	b.queue("a", withBuildFile, inProject, asCall)
+	b.act()
+	b.s.Remove(b.workers[1])
+
+	second := b.queue("a", withBuildFile, inProject, asCall)
+	b.act()
+	if second.Worker != nil {
+		t.Errorf("the second task goes to %s, which can't mount", second.Worker.ID)
+	}
+}
+
 func TestHolderOfProjectDoesNotReplaceWorkerThatMounts(t *testing.T) {
 	b := mountTable()
 	task := b.queue("a", inProject)
