@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
@@ -84,6 +85,9 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 
 	if p := t.Project; p != nil {
 		fmt.Fprintf(h, "project %q %q %q\n", p.Paths(), p.Start, p.Programs)
+	}
+	if r.image == nil && outside.ForeignWorkTrees(t) != nil { // another entry may have read the worker's checkout
+		fmt.Fprintln(h, "hidden work tree")
 	}
 
 	trees, inputs := project.Divide(t)

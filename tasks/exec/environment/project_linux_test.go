@@ -19,6 +19,12 @@ import (
 
 // runInProject runs a task whose project has the file "sent", and returns what it prints.
 func runInProject(t *testing.T, state string, task tasks.Task) (string, tasks.Outcome) {
+	work, stop := startProjects(t, state)
+	defer stop()
+	return runOn(t, work, task)
+}
+
+func startProjects(t *testing.T, state string) (_ *workdir.Config, stop func()) {
 	if why := sandbox.ProbeOverlay(state, nil); why != nil {
 		t.Skip(why)
 	}
@@ -26,15 +32,17 @@ func runInProject(t *testing.T, state string, task tasks.Task) (string, tasks.Ou
 	work := workdir.Config{Root: state + "/work"}
 	work.Projects = workdir.NewProjects(work.Root, nil, []string{state})
 	cache := New(Config{Root: state + "/env", Work: work, Temporary: true})
-	defer cache.Close()
 	work.Environments = cache
+	return &work, func() { cache.Close() }
+}
 
+func runOn(t *testing.T, work *workdir.Config, task tasks.Task) (string, tasks.Outcome) {
 	var printed bytes.Buffer
 	task.Inputs = []tasks.Input{{Name: "sent", ModTime: task.Project.SentAt, Content: tasks.Content{Inline: []byte("here\n")}}}
 	a := &tasks.Attempt{Task: &task, Stdout: &printed, Stderr: io.Discard}
 	a.Keep = func(string) (tasks.Content, error) { return tasks.Content{}, nil }
 
-	out := workdir.Run(t.Context(), &work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+	out := workdir.Run(t.Context(), work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
 		exit, err := process.Run(t.Context(), s)
 		if err != nil {
 			return process.Failure(t.Context(), err)

@@ -41,7 +41,18 @@ func TestTaskSeesOnlyTheSubmittersWorkTree(t *testing.T) {
 	writeFiles(t, tree, checkout)
 
 	os.Mkdir(tree+"/state", 0o755)
-	if got, out := runInProject(t, tree+"/state", task); got != "tool read-only" {
+	work, stop := startProjects(t, tree+"/state")
+	defer stop()
+
+	// This caches a setup that has read the worker's checkout.
+	unaware := task
+	outside.SetWorkTree(&unaware, "")
+	unaware.Shell = "cat seen"
+	if got, out := runOn(t, work, unaware); got != "data" {
+		t.Errorf("without a work tree, the task prints %q and ends with %+v", got, out)
+	}
+
+	if got, out := runOn(t, work, task); got != "tool read-only" {
 		t.Errorf("with another checkout, the task prints %q and ends with %+v", got, out)
 	}
 }
