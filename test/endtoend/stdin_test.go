@@ -23,6 +23,10 @@ func TestTaskGetsStandardInputWhenItReads(t *testing.T) {
 		{"each attempt reads all", `seq 3 | scagent submit -retry 1 -retry-wait 0s -shell 'n=$(wc -l); [ $SCAGENT_ATTEMPT = 2 ] && echo $n'`, "3\n"},
 		{"no retry after a read", `seq 3 | scagent submit -shell 'cat >/dev/null; false'; scagent retry last 2>&1 | grep -c "wasn't saved"`, "1\n"},
 		{"a retry without a read", `seq 3 | scagent submit false; scagent retry -q last >/dev/null; echo $?`, "0\n"},
+		{"a failure without a read", `seq 3 | scagent submit false 2>&1 | grep -c "retry won't send it"`, "1\n"},
+		{"no false end after a detach", `mkfifo open; ` + binary(t) + ` submit -name d -shell 'echo begun; cat' <>open >out &
+			until [ -s out ]; do sleep 0.1; done; scagent change -detach d >/dev/null; kill -KILL $!
+			scagent attach d 2>&1 | grep -ac "input was interrupted"`, "1\n"},
 		{"several workers get none", `seq 3 | scagent submit -all -no-prefix cat; echo $?`, "1\n"},
 	} {
 		if got := p.sh(fmt.Sprintf("export SCAGENT_ADDR=unix://%s; %s", master.socket, c.line)); got != c.want {

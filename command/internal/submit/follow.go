@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -167,7 +168,8 @@ func (f *follower) stopWithoutInput(ctx context.Context, run tasks.ID) error {
 	if _, err := f.Client.Cancel(ctx, run, tasks.StopCancel); err != nil {
 		return err
 	}
-	return errors.New("the agent has restarted, and lost the standard input that the task was reading; hint: run the command again")
+	const text = "the agent has restarted, and lost the standard input that the task was reading; hint: run the command again"
+	return &api.Error{Code: api.CodeNotRepeatable, Message: text, Status: http.StatusConflict} // any other error would be retried
 }
 
 // newResumer returns a Resumer that waits for the agent to restart, or nil if the job wouldn't

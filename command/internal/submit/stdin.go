@@ -96,9 +96,17 @@ func (o *Options) offerInput(ctx context.Context, s *sender.Sender, t *tasks.Tas
 	}
 }
 
-// endOffer ends the offer of standard input. If a task has had it, there is nothing to warn of.
-func (o *Options) endOffer() {
-	if o.offer.End() {
+// endOffer ends the offer of standard input, once the job has ended with an exit status.
+func (o *Options) endOffer(e *cmdutil.Env, status int, err error) {
+	wasTaken := o.offer.End()
+	hasRun := err == nil && status != cmdutil.ExitCancelled
+
+	switch {
+	case o.offer == nil:
+	case wasTaken && hasRun && status != cmdutil.ExitOK && !o.offer.HasBeenRead() && hints.HasUnreadInput(e):
+		e.Note("the task didn't read its standard input, and scagent retry won't send it")
+		fallthrough
+	case wasTaken, !hasRun:
 		o.leavesInputUnsent = false
 	}
 	o.offer = nil

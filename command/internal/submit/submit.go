@@ -98,9 +98,10 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		if isSaid := o.offer == nil && o.noteUnsentInput(e); !isSaid {
 			defer o.noteUnsentInput(e)
 		}
-		defer o.endOffer()
 
-		return sendRequest(ctx, s, o, req, tty)
+		status, err := sendRequest(ctx, s, o, req, tty)
+		o.endOffer(e, status, err)
+		return status, err
 	})
 }
 

@@ -27,7 +27,7 @@ const (
 
 	retryPause = 500 * time.Millisecond
 	// patience is how long a submitter may take to offer its input again after its agent has restarted.
-	patience = 30 * time.Second
+	patience = 5 * time.Second
 	// lastReportTimeout limits how long an unreachable submitter delays the result.
 	lastReportTimeout = 5 * time.Second
 
@@ -116,9 +116,23 @@ func (in *Input) receive(ctx context.Context, body io.ReadCloser, pieces chan<- 
 		if body, err = in.reopen(ctx); err != nil {
 			if ctx.Err() == nil {
 				in.cutOff = err
+				markEnd(ctx, pieces, received)
 			}
 			return
 		}
+	}
+}
+
+// markEnd ends an input that was cut off while empty with a NUL. Otherwise nothing would show whether
+// the program has read up to that false end.
+func markEnd(ctx context.Context, pieces chan<- []byte, received int64) {
+	if received > 0 {
+		return
+	}
+
+	select {
+	case pieces <- []byte{0}:
+	case <-ctx.Done():
 	}
 }
 

@@ -2,7 +2,6 @@ package workdir
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
@@ -36,7 +35,7 @@ func (d *Dir) runWithOfferedInput(ctx context.Context, a *tasks.Attempt, s *proc
 	if err != nil && (out.Code == tasks.OK || out.Code == tasks.Exit) {
 		out.Code = tasks.Failed
 		out.Fault = tasks.FaultFinal // another attempt would find no input
-		out.Text = fmt.Sprintf("standard input was interrupted: %v", err)
+		out.Text = "standard input was interrupted, because the command that supplied it has ended, or its agent's disk is full"
 	}
 
 	if hasRead {
