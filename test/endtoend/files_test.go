@@ -48,10 +48,10 @@ func TestInputsAndOutputsAreTransferredUnchanged(t *testing.T) {
 			start(t, cmd).await().want(t, 0, in)
 		}
 	})
-	l.run(t, "a pipe is unreadable unless sent", func(t *testing.T) {
-		cmd := master.host.Command(binary(t), "submit", "-addr", "unix://"+master.socket, "--", "wc", "-c")
+	l.run(t, "a pipe is unreadable for several workers unless sent", func(t *testing.T) {
+		cmd := master.host.Command(binary(t), "submit", "-addr", "unix://"+master.socket, "-all", "-no-prefix", "--", "wc", "-c")
 		cmd.Stdin = strings.NewReader("not for you")
-		start(t, cmd).await().want(t, 1, "0\n")
+		start(t, cmd).await().want(t, 2, "0\n0\n")
 	})
 }
 

@@ -23,7 +23,7 @@ func TestProjectInheritsVariables(t *testing.T) {
 		{`scagent submit -project -shell 'sh show; false' >/dev/null; OUT=other scagent retry -wait last`, "[build] []"},
 		{`scagent submit -project false 2>&1`, "didn't inherit API_TOKEN"},
 		{`scagent submit -project -shell 'echo $API_TOKEN' 2>&1`, "-secret-env API_TOKEN"},
-		{`CC=no-such-cc scagent submit -project -shell '$CC -v' 2>&1`, "the task inherited your CC"},
+		{`CC=/no/such/cc scagent submit -project -shell '$CC -v' 2>&1`, "the task inherited your CC"},
 	} {
 		got := p.sh(fmt.Sprintf("export SCAGENT_ADDR=unix://%s OUT=build API_TOKEN=sesame; %s; true", master.socket, c.line))
 		if !strings.Contains(got, c.want) {

@@ -82,7 +82,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-in project -exclude *.o", effect: sendsProject("project/main.o")},
 	{flags: "-in project -gitignore", effect: sendsProject("project/ignored")},
 	{flags: "-in project -links copy", effect: sendsProjectWithOuterLink},
-	{flags: "-project-root . -project-max 1GiB -discard notes.tmp", topic: "-project", effect: runsInProject},
+	{flags: "-project-root . -project-max 1GiB -discard notes.tmp -inherit-env", topic: "-project", effect: runsInProject},
 	{flags: "-project -project-max 2GiB", only: ofSubmit, topic: "-project", effect: runsInBuiltProject},
 	{flags: "-project -always", topic: "-project", effect: runsInProject},
 	{flags: "-project -cache-dir scratch", only: ofSubmit, topic: "-project", effect: runsWithCacheDir},
