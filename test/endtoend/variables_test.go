@@ -19,6 +19,7 @@ func TestProjectInheritsVariables(t *testing.T) {
 		{`scagent map -project sh show ::: a`, "[build] []"},
 		{`scagent submit -project -env OUT=mine -secret-env API_TOKEN sh show`, "[mine] [sesame]"},
 		{`scagent submit -project -inherit-env=false sh show`, "[] []"},
+		{`unset SCAGENT_ADDR; OUT=$HOME/new scagent submit -local -project sh show`, "/new]"},
 		{`scagent submit -in show sh show`, "[] []"},
 		{`scagent submit -project -shell 'sh show; false' >/dev/null; OUT=other scagent retry -wait last`, "[build] []"},
 		{`scagent submit -project false 2>&1`, "didn't inherit API_TOKEN"},

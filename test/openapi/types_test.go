@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/stream"
 )
 
 // bodies has a value of the Go type of each body, by the name of its schema. The types of their fields follow from these.
@@ -32,6 +33,7 @@ var bodies = map[string]any{
 	"ChangedJobs":       api.ChangedJobs{},
 	"LimitChange":       api.LimitChange{},
 	"Code":              api.Code{},
+	"StreamProgress":    stream.Progress{},
 	"CodeRequest":       api.CodeRequest{},
 	"DataChange":        api.DataChange{},
 	"HostOutcome":       api.HostOutcome{},

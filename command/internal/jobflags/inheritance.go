@@ -24,6 +24,9 @@ func (o *Job) InheritVariables(e *cmdutil.Env, t *tasks.Task, isSecured bool) {
 		return isPlain || isSecret
 	}
 	o.Inherited = o.shell(e).Variables(isGiven)
+	if o.Local.Private { // a path means the same here, even if it doesn't exist yet
+		o.Inherited.Paths = nil
+	}
 	inherited.Set(t, o.Inherited)
 }
 

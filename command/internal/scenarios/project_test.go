@@ -275,7 +275,7 @@ func TestNothingIsDroppedInSilence(t *testing.T) {
 		p.must(err)
 		defer in.Close()
 
-		if said := p.runOn("submit edit", func(e *command.Env) { e.Stdin = in }); !strings.Contains(said, "scagent submit -stdin edit") {
+		if said := p.runOn("submit -all edit", func(e *command.Env) { e.Stdin = in }); !strings.Contains(said, "scagent submit -stdin -all edit") {
 			t.Errorf("with a large file on standard input, submit says %q, want a line with -stdin", said)
 		}
 	})

@@ -1,4 +1,4 @@
-"""The programs that gpu.sh runs, locally and in the pool: programs.py NAME [ARG]."""
+"""The programs that gpu.sh runs: programs.py NAME [ARG]."""
 
 import sys
 import time
@@ -10,15 +10,16 @@ def train(compiled: bool = False) -> str:
     """Trains a small network, and returns its last loss with all digits."""
     torch.manual_seed(1)
     nn = torch.nn
-    layers = nn.Linear(256, 1024), nn.GELU(), nn.LayerNorm(1024), nn.Linear(1024, 10)
-    model = nn.Sequential(*layers).cuda()
+    hidden = nn.Linear(256, 1024), nn.GELU(), nn.LayerNorm(1024)
+    model = nn.Sequential(*hidden, nn.Linear(1024, 10)).cuda()
     forward = torch.compile(model) if compiled else model
     optimizer = torch.optim.AdamW(model.parameters(), 1e-3)
 
     data = torch.utils.data.TensorDataset(
         torch.randn(4096, 256), torch.randint(10, (4096,))
     )
-    for x, y in torch.utils.data.DataLoader(data, batch_size=64, num_workers=2):
+    loader = torch.utils.data.DataLoader(data, batch_size=64, num_workers=2)
+    for x, y in loader:
         loss = nn.functional.cross_entropy(forward(x.cuda()), y.cuda())
         optimizer.zero_grad()
         loss.backward()
@@ -27,7 +28,7 @@ def train(compiled: bool = False) -> str:
 
 
 def train_compiled() -> str:
-    """Returns the loss, and whether torch.compile found its kernels in a cache."""
+    """Returns the loss, and whether the kernels came from a cache."""
     loss = train(compiled=True)
     missed = torch._dynamo.utils.counters["inductor"]["fxgraph_cache_miss"]
     return f"{loss} {'compiled' if missed else 'cached'}"
@@ -45,7 +46,8 @@ def call(name: str, *options: str) -> str:
     """Calls one of the other programs through an executor."""
     import scagent
 
-    with scagent.Executor(need={"gpu": 1}, project="project" in options) as pool:
+    project = "project" in options
+    with scagent.Executor(need={"gpu": 1}, project=project) as pool:
         return str(pool.submit(globals()[name]).result())
 
 

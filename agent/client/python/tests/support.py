@@ -22,6 +22,11 @@ LOSS = re.compile(
     r"(scagent: (hint|note): .*\n)*"
 )
 
+# Projects would inherit the machine's other variables, or report them.
+KEPT = re.compile(
+    r"PATH|HOME|USER|LOGNAME|LANG|VIRTUAL_ENV|(SCAGENT_|PYTHON|XDG_|LD_).*"
+)
+
 needs_mounts = unittest.skipIf(
     subprocess.call("unshare -rm true 2>/dev/null", shell=True),
     "workers cannot show the path of a project",
@@ -39,7 +44,8 @@ class Case(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.dir = Path(directory.name)
         self.dir.chmod(0o777)  # tasks may run as another user
-        self.env = {**os.environ, "TMPDIR": str(self.dir)}
+        self.env = {n: v for n, v in os.environ.items() if KEPT.fullmatch(n)}
+        self.env["TMPDIR"] = str(self.dir)
         self.env["XDG_CACHE_HOME"] = str(self.dir / ".cache")
         self.members: list[str] = []
         self.use_own_secret()
