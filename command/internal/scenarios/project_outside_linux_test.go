@@ -51,8 +51,8 @@ func TestProjectRootOfDotLeavesTheRestToTheWorker(t *testing.T) {
 		p.must(os.MkdirAll("../lib", 0o755))
 		p.must(os.WriteFile("go.mod", []byte("module shop\nreplace lib => ../lib\n"), 0o644))
 
-		p.says(1, "submit -project-root . edit append,missing/a", "failed")
-		p.says(1, "retry -wait -project last", "failed")
+		p.says(1, "submit -project-root . edit append,missing/a", "open missing/a")
+		p.says(1, "retry -wait -project last", "open missing/a")
 		p.says(125, "submit -project edit list", "which go.mod refers to")
 		p.says(125, "retry -wait -project last", "which go.mod refers to")
 	})
