@@ -14,7 +14,7 @@ func names(parts ...string) text.Regexp {
 	return text.MustCompile(`(?i)^(` + strings.Join(strings.Fields(strings.Join(parts, " ")), "|") + `)$`)
 }
 
-// ofHost matches the variables that never travel.
+// ofHost matches the variables that are never sent.
 var ofHost = names(
 	// The host and its devices.
 	`PATH HOME USERPROFILE TMPDIR TMP TEMP PWD OLDPWD HOST(NAME|TYPE) OSTYPE MACHTYPE DOCKER_(HOST|CONTEXT|CERT_PATH|TLS_VERIFY)`,
@@ -77,7 +77,7 @@ var ofEnclosing = map[string]text.Regexp{
 }
 
 // location matches the variables that say where toolchains and caches are. They take precedence over
-// ofHost, and travel unless they point outside the project, so PYTHONPATH=src does.
+// ofHost, and are sent unless they point outside the project. So PYTHONPATH=src is sent.
 var location = names(
 	`PYTHONPATH (DY)?LD_LIBRARY_PATH PKG_CONFIG_PATH VIRTUAL_ENV GO(ROOT.*|PATH|BIN|ENV|TMPDIR|TOOLDIR) CARGO_TARGET_DIR`,
 	`(JAVA|JDK|JRE|M2|MAVEN|GRADLE(_USER)?|ANT|SCALA|KOTLIN|ANDROID\w*|DOTNET|GEM|COMPOSER|NODE|PNPM|VOLTA|DENO|CARGO|RUSTUP)_(HOME\w*|ROOT|PATH|DIR)`,

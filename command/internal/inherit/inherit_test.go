@@ -36,7 +36,7 @@ func fateOf(entries ...string) string {
 func wantFate(t *testing.T, want string, entries ...string) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("the paths are those of Unix")
+		t.Skip("the test uses Unix paths")
 	}
 
 	for _, entry := range entries {
@@ -131,7 +131,7 @@ func TestLargestValuesAreWithheldBeyondTheLimit(t *testing.T) {
 func TestPathsInTheHomeAreListed(t *testing.T) {
 	home := t.TempDir()
 	if runtime.GOOS == "windows" {
-		t.Skip("the paths are those of Unix")
+		t.Skip("the test uses Unix paths")
 	}
 	if err := os.Mkdir(filepath.Join(home, "my data"), 0o700); err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func TestPathsInTheHomeAreListed(t *testing.T) {
 
 func TestOnlyTheUsersPartOfAValueIsSent(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("the paths are those of Unix")
+		t.Skip("the test uses Unix paths")
 	}
 
 	v := variablesOf("PYTHONPATH=/home/ann/p/src:/opt/helpers", `NODE_OPTIONS=--trace-warnings --require "/My Code/ms-vscode.js-debug/boot.js" --inspect-publish-uid=http`)
