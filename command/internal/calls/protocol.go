@@ -128,7 +128,7 @@ type ready struct {
 	LacksPath bool     `json:"lacks_path,omitempty"` // no worker can mount the project at its path
 	Emptied   []string `json:"emptied,omitempty"`    // project directories that weren't uploaded
 
-	// Credentials lists, for a project, the variables whose values the caller must not send unasked.
+	// Credentials lists the variables whose values the caller must not send unasked.
 	Credentials []string `json:"credentials,omitempty"`
 
 	HashSeed     string `json:"hash_seed,omitempty"`     // PYTHONHASHSEED for calls with hints

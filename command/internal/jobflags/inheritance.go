@@ -30,11 +30,8 @@ func (o *Job) InheritVariables(e *cmdutil.Env, t *tasks.Task, isSecured bool) {
 	inherited.Set(t, o.Inherited)
 }
 
-// Credentials lists the user's variables that may contain a credential, if the job has a project.
+// Credentials lists the user's variables that may contain a credential.
 func (o *Job) Credentials(e *cmdutil.Env) []string {
-	if o.located == nil {
-		return nil
-	}
 	return o.shell(e).Credentials()
 }
 
@@ -42,6 +39,10 @@ func (o *Job) shell(e *cmdutil.Env) *inherit.Shell {
 	var entries []string
 	if e.Environ != nil {
 		entries = e.Environ()
+	}
+
+	if o.located == nil {
+		return inherit.NewShell(entries, nil)
 	}
 	return inherit.NewShell(entries, o.located.Paths())
 }

@@ -1,4 +1,4 @@
-"""Finds out how a top-level statement has changed imported modules.
+"""Finds out how a statement has changed imported modules.
 
 It reads the source, because the script may have run the statement before it
 imported this package. It follows calls into the user's own functions. A call
@@ -15,6 +15,7 @@ import enum
 import functools
 import inspect
 import linecache
+import logging
 import re
 import sys
 import types
@@ -23,8 +24,10 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Callable, NamedTuple
 
+from ._progress import name_of, skipped_by
 from ._replay import Place
 from ._scopes import (
+    DEFINITIONS,
     FUNCTIONS,
     Scope,
     executed,
@@ -38,20 +41,31 @@ MAX_DEPTH = 4
 CONTAINERS = dict, list, set
 BRANCHES = ast.If, ast.Try, ast.For, ast.While
 
-# Changes to these aren't replayed. Some are sent in another way, such as by
-# _settings, and the others concern the caller's process, terminal or devices.
-# fork reseeds the module random, so its seed gives no result to reproduce.
+# These are sent in another way, such as by _settings, or belong to the
+# caller's process and its pools. No change to them is replayed.
 EXEMPT = re.compile(
-    r"(logging|warnings|os|posixpath|ntpath|shutil|pathlib|subprocess|random"
-    r"|multiprocessing|concurrent|threading|asyncio|signal|atexit|resource|gc"
-    r"|faulthandler|tracemalloc|pdb|scagent|dotenv|setproctitle"
-    r"|colorama|coloredlogs|rich|loguru|structlog"
-    r"|sys(?!\.(modules|meta_path|set_int_max_str_digits))"
+    r"(logging\.(root|getLogger|disable|basicConfig|config|lastResort)"
+    r"|sys\.(_*std(in|out|err)_*|path|argv|\w+hook|[gs]etrecursionlimit)"
+    r"|os\.environb?|tempfile\.tempdir|warnings\.filters"
     r"|decimal\.[gs]etcontext|numpy\.(seterr|set_printoptions)"
     r"|pandas\.(options|(re)?set_option)|sklearn\.set_config"
-    r"|pylab|matplotlib(?!\.(colormaps|cm|font_manager))"
-    r"|torch\.(multiprocessing|cuda))(\.|$)"
+    r"|(pylab|matplotlib(\.pyplot)?)\.rcParams"
+    r"|multiprocessing|concurrent|scagent|torch\.multiprocessing)(\.|$)"
 )
+
+# Calls of these change such a setting, or the caller's process, terminal or
+# devices. An assignment to one of their attributes counts like any other.
+OF_PROCESS = re.compile(
+    r"(logging(?!\.(setLoggerClass|setLogRecordFactory|getLoggerClass))"
+    r"|warnings|os|subprocess|threading|asyncio|signal|atexit|resource|gc"
+    r"|faulthandler|tracemalloc|pdb|dotenv|setproctitle|sys\.set(trace|prof.*)"
+    r"|colorama|coloredlogs|rich|loguru|structlog|torch\.cuda|pylab"
+    r"|matplotlib(?!\.(colormaps|cm|font_manager|scale|projections|units)))"
+    r"(\.|$)"
+)
+
+# logging.addLevelName fills these, which are sent as values.
+LEVEL_TABLES = "_levelToName", "_nameToLevel"
 
 MUTATOR = re.compile(
     r"append(left)?|extend|insert|update|add|remove|pop(item)?|clear"
@@ -78,13 +92,23 @@ class Kind(enum.Enum):
     ASSIGNED = enum.auto()  # an attribute got a new value
     FILLED = enum.auto()  # the contents of a dict, list or set changed
     SEEDED = enum.auto()  # a module's random generator was seeded
+    MODIFIED = enum.auto()  # an item or an unknown attribute was assigned
     INSIDE = enum.auto()  # anything else within the place's package
     ANYWHERE = enum.auto()  # other packages may have changed too
+
+
+class Reach(enum.Enum):
+    """Whether the caller has run a piece of code."""
+
+    CERTAIN = enum.auto()
+    LIKELY = enum.auto()  # it is in a branch or a loop
+    DOUBTFUL = enum.auto()  # nothing that has run is known to lead there
 
 
 class Change(NamedTuple):
     place: Place
     kind: Kind
+    reach: Reach
 
 
 @dataclasses.dataclass
@@ -92,21 +116,34 @@ class Effects:
     """What a piece of code does.
 
     Attributes:
+        touched: the places that it assigns, or calls only for an effect,
+            even if no change was found there.
+        flags: the places in which a function notes that it has done its work.
         uses_files: it calls a function whose name suggests I/O.
         changes_copy: one of the script's functions changes an object from
             `from module import name`, of which workers give it a copy.
     """
 
     changes: list[Change] = dataclasses.field(default_factory=list)
+    touched: set[Place] = dataclasses.field(default_factory=set)
+    flags: set[Place] = dataclasses.field(default_factory=set)
     uses_files: bool = False
     changes_copy: bool = False
 
-    def add(self, other: Effects) -> None:
-        self.changes += other.changes
+    def add(self, other: Effects, reach: Reach) -> None:
+        for change in other.changes:
+            is_doubtful = reach is Reach.DOUBTFUL
+            self.changes.append(
+                change._replace(reach=reach) if is_doubtful else change
+            )
+
+        self.touched |= other.touched
+        self.flags |= other.flags
         self.uses_files |= other.uses_files
         self.changes_copy |= other.changes_copy
 
 
+@functools.lru_cache(maxsize=256)  # a script may create many executors
 def parse(source: bytes | str, file: str = "") -> ast.Module:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # the user has already seen them
@@ -115,9 +152,9 @@ def parse(source: bytes | str, file: str = "") -> ast.Module:
 
 def state_accessors(generator: object) -> tuple[str, str] | None:
     """Returns the names of the functions that get and set a random state."""
-    for noun in "state", "rng_state":
-        if hasattr(generator, f"get_{noun}"):
-            return f"get_{noun}", f"set_{noun}"
+    for noun in "_state", "_rng_state", "state":
+        if hasattr(generator, f"get{noun}"):
+            return f"get{noun}", f"set{noun}"
     return None
 
 
@@ -132,14 +169,40 @@ class Source:
 
         self.scope = Scope(variables)
         self.imports: list[str] = []
-        self.functions: dict[int, ast.AST] = {}  # by their first line
 
         for node in statements(self.tree):
             self.scope.learn(node)
             self.imports += self.scope.imported_by(node)
-            if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
-                first = [*node.decorator_list, node][0]
-                self.functions[first.lineno] = node
+
+    @functools.cached_property
+    def functions(self) -> dict[int, Any]:
+        """The definitions of all functions, by their first line."""
+        return {
+            [*node.decorator_list, node][0].lineno: node
+            for node in ast.walk(self.tree)
+            if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
+        }
+
+    @functools.cached_property
+    def bindings(self) -> dict[str, ast.expr | None]:
+        """The module's globals, each with its expression if it has one only.
+
+        A global that is assigned twice, or in a branch, has None.
+        """
+        values = {
+            target: node.value
+            for node in self.tree.body
+            if isinstance(node, (ast.Assign, ast.AnnAssign))
+            for target in ast.iter_child_nodes(node)
+        }
+
+        found: dict[str, ast.expr | None] = {}
+        for node in executed(self.tree):
+            if isinstance(node, DEFINITIONS):
+                found[node.name] = None
+            elif isinstance(node, ast.Name) and type(node.ctx) is ast.Store:
+                found[node.id] = None if node.id in found else values.get(node)
+        return found
 
     @functools.cached_property
     def places_read(self) -> set[Place]:
@@ -153,15 +216,29 @@ class Source:
 
 
 class Analysis:
-    """Finds the effects of statements, and caches those of functions."""
+    """Finds the effects of statements, and caches those of functions.
+
+    Attributes:
+        variables: those of the script and of its running functions.
+    """
 
     def __init__(self, is_own: Callable[[str], bool]) -> None:
+        self.variables: dict[str, Any] = {}
         self._is_own = is_own
         self._sources: dict[str, Source] = {}
         self._followed: dict[object, Effects] = {}
 
     def is_own(self, module: str) -> bool:
         return module == "__main__" or self._is_own(module)
+
+    def has_option(self, name: str, value: object) -> bool:
+        """Reports whether parsed arguments or a dict has this very value."""
+        for holder in self.variables.values():
+            if type(holder).__name__ in ("Namespace", "Values"):
+                holder = vars(holder)
+            if type(holder) is dict and holder.get(name, holder) is value:
+                return True
+        return False
 
     def source(self, module: str) -> Source:
         if module not in self._sources:
@@ -177,7 +254,16 @@ class Analysis:
 
     def of_statement(self, node: ast.AST, scope: Scope) -> Effects:
         reader = _Reader(self, scope, depth=0)
-        reader.read(node)
+        reader.read(node, Reach.CERTAIN)
+        return reader.effects
+
+    def of_script(self) -> Effects:
+        """Returns the effects of all of the script's code, as doubtful."""
+        script = self.source("__main__")
+        reader = _Reader(self, script.scope.for_function(None), depth=1)
+        for node in script.tree.body:
+            for inner in getattr(node, "body") if is_guard(node) else [node]:
+                reader.read(inner, Reach.DOUBTFUL)
         return reader.effects
 
     def of_function(
@@ -208,17 +294,21 @@ class Analysis:
         reader = _Reader(self, scope.for_function(code), depth)
         reader.scope.places.update(bound)
         for statement in node.body:
-            reader.read(statement)
+            reader.read(statement, Reach.CERTAIN)
+
+        effects = reader.effects
+        if not effects.changes:
+            return effects
+
+        tested = _tested_names(node)
+        checked = {p for p, _, _ in effects.changes if {*p.path[-1:]} & tested}
+        if any(isinstance(inner, ast.Call) for inner in ast.walk(node)):
+            effects.flags |= {p for p in checked if value_at(p) is True}
 
         # A getter that fills a cache does so on workers too.
-        effects = reader.effects
-        if is_used and effects.changes:
-            tested = _tested_names(node)
-            effects.changes = [
-                change
-                for change in effects.changes
-                if tested.isdisjoint(change.place.path[-1:])
-            ]
+        if is_used:
+            kept = (c for c in effects.changes if c.place not in checked)
+            effects.changes = list(kept)
         return effects
 
 
@@ -231,34 +321,44 @@ class _Reader:
         self._analysis = analysis
         self._depth = depth
         self._is_in_library = not analysis.is_own(scope.module)
-        self._globals: set[str] = set()
+        self._reach = Reach.CERTAIN  # that of the current node
 
-    def read(self, top: ast.AST) -> None:
-        # Each node comes with False if the code may have skipped it.
-        pending = [(top, True)]
+    def read(self, top: ast.AST, reach: Reach) -> None:
+        pending = [(top, reach)]
         while pending:
-            node, is_certain = pending.pop()
+            node, reach = pending.pop()
             if isinstance(node, ast.Constant) or is_guard(node):
                 continue
 
-            children = self._read_node(node, is_certain)
-            is_certain &= not isinstance(node, (*BRANCHES, *FUNCTIONS))
-            pending += [(child, is_certain) for child in children][::-1]
+            self._reach = reach
+            children = list(self._read_node(node))
 
-    def _read_node(self, node: ast.AST, is_certain: bool) -> Iterable[ast.AST]:
+            is_branch = isinstance(node, (*BRANCHES, *FUNCTIONS))
+            if is_branch and reach is Reach.CERTAIN:
+                reach = Reach.LIKELY
+
+            skipped = []
+            if isinstance(node, ast.If) and not self._is_in_library:
+                skipped = skipped_by(node, self._analysis.variables)
+
+            for child in reversed(children):
+                is_skipped = child in skipped
+                pending.append((child, Reach.DOUBTFUL if is_skipped else reach))
+
+    def _read_node(self, node: ast.AST) -> Iterable[ast.AST]:
         """Notes a node's own effects, and returns the children to read."""
         if self._depth:
             self.scope.learn(node)
 
         if isinstance(node, ast.Global):
-            self._globals.update(node.names)
+            self.scope.declared.update(node.names)
         elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Call):
-            self._call(node.value, is_certain, is_used=False)
+            self._call(node.value, is_used=False)
             return ast.iter_child_nodes(node.value)
         elif isinstance(node, ast.Call):
-            self._call(node, is_certain, is_used=True)
+            self._call(node, is_used=True)
         elif isinstance(getattr(node, "ctx", None), (ast.Store, ast.Del)):
-            self._store(node, is_certain)
+            self._store(node)
         elif isinstance(node, (*FUNCTIONS, ast.ClassDef)):
             self._definition(node)
 
@@ -269,30 +369,31 @@ class _Reader:
         return ast.iter_child_nodes(node)
 
     def _note(self, place: Place | None, kind: Kind) -> None:
-        if place and not EXEMPT.match(".".join((place.module, *place.path))):
-            self.effects.changes.append(Change(place, kind))
+        if not place or EXEMPT.match(str(place)):
+            return
 
-    def _store(self, node: Any, is_certain: bool) -> None:
-        if isinstance(node, ast.Name) and node.id in self._globals:
+        self.effects.touched.add(place)
+        is_call = kind in (Kind.INSIDE, Kind.ANYWHERE)
+        if not (is_call and OF_PROCESS.match(str(place))):
+            self.effects.changes.append(Change(place, kind, self._reach))
+
+    def _store(self, node: Any) -> None:
+        if isinstance(node, ast.Name) and node.id in self.scope.declared:
             self._note(self.scope.global_place(node.id), Kind.ASSIGNED)
         elif isinstance(node, ast.Subscript):
             self._mutate(node.value)
         elif isinstance(node, ast.Attribute):
             is_assigned = isinstance(node.ctx, ast.Store)
-            self._assign(node.value, is_assigned and node.attr, is_certain)
+            self._assign(node.value, is_assigned and node.attr)
 
-    def _assign(self, owner: ast.AST, name: object, is_certain: bool) -> None:
+    def _assign(self, owner: ast.AST, name: object) -> None:
         """Notes a changed attribute. name is no string if it is unknown."""
         place = self.scope.exact_place(owner)
         if not place or not isinstance(name, str):
             self._mutate(owner)
             return
 
-        # If the assignment was skipped, a library's value may suit only this
-        # host.
-        can_send = is_certain or self._analysis.is_own(place.module)
-        member = Place(place.module, (*place.path, name))
-        self._note(member, Kind.ASSIGNED if can_send else Kind.INSIDE)
+        self._note(Place(place.module, (*place.path, name)), Kind.ASSIGNED)
         self._check_copy(owner)
 
     def _mutate(self, node: ast.AST) -> None:
@@ -300,9 +401,14 @@ class _Reader:
         if not place:
             return
 
-        is_container = is_a(value_at(place), *CONTAINERS)
-        can_send = is_container and self._analysis.is_own(place.module)
-        self._note(place, Kind.FILLED if can_send else Kind.INSIDE)
+        value = value_at(place)
+        kind = Kind.MODIFIED
+        if is_a(value, *CONTAINERS) and self._analysis.is_own(place.module):
+            kind = Kind.FILLED
+        elif inspect.isroutine(value):  # the change is to its result
+            kind = Kind.INSIDE
+
+        self._note(place, kind)
         self._check_copy(node)
 
     def _check_copy(self, node: Any) -> None:
@@ -322,7 +428,7 @@ class _Reader:
             function = _function_of(self.scope.value(callee))
             if self._is_own(function):
                 self._follow(function, callee, [], is_used=False)
-            elif "register" in _name_of(callee):
+            elif "register" in name_of(callee):
                 self._note(self.scope.place(callee)[0], Kind.ANYWHERE)
 
         if isinstance(node, ast.ClassDef):
@@ -352,23 +458,26 @@ class _Reader:
                 if change.kind is not Kind.ASSIGNED or not is_of_class:
                     self.effects.changes.append(change)
 
-    def _call(self, node: ast.Call, is_certain: bool, is_used: bool) -> None:
+    def _call(self, node: ast.Call, is_used: bool) -> None:
         callee = self.scope.value(node.func)
         function = _function_of(callee)
-        name = _name_of(node.func)
+        name = name_of(node.func)
 
         if self._is_own(function) and not self._is_in_library:
             self._follow(function, node.func, node.args, is_used)
         elif (callee is setattr or callee is delattr) and len(node.args) > 1:
             is_known = isinstance(node.args[1], ast.Constant)
             attribute = is_known and getattr(node.args[1], "value")
-            self._assign(node.args[0], node.args[2:] and attribute, is_certain)
+            self._assign(node.args[0], node.args[2:] and attribute)
+        elif callee is logging.addLevelName:
+            for table in LEVEL_TABLES:
+                self._note(Place("logging", (table,)), Kind.FILLED)
         elif self._is_mutation(node.func, is_used):
             self._mutate(getattr(node.func, "value"))
         else:
             self.effects.uses_files |= bool(FILE_ACCESS.fullmatch(name))
             if not is_used and not self._is_in_library:
-                self._library_call(node.func, is_certain)
+                self._library_call(node.func)
 
     def _is_mutation(self, callee: ast.AST, is_used: bool) -> bool:
         if not isinstance(callee, ast.Attribute):
@@ -381,16 +490,21 @@ class _Reader:
             return True
         return not is_used and not is_a(owner, types.ModuleType)
 
-    def _library_call(self, callee: ast.AST, is_certain: bool) -> None:
+    def _library_call(self, callee: ast.AST) -> None:
         place, is_exact = self.scope.place(callee)
-        name = _name_of(callee)
+        name = name_of(callee)
         function = _function_of(self.scope.value(callee))
 
         # The callee may be a method of a logger that a module created.
         home = getattr(function, "__module__", None) or ""
-        if not place or EXEMPT.match(home):
+        if not place or EXEMPT.match(home) or EXEMPT.match(str(place)):
             return
 
+        self.effects.touched.add(place)
+        if OF_PROCESS.match(home) and place.package != "logging":
+            return
+
+        is_certain = self._reach is Reach.CERTAIN
         is_seed = is_exact and is_certain and name.endswith("seed")
         if is_seed and state_accessors(sys.modules.get(place.module)):
             self._note(Place(place.module), Kind.SEEDED)
@@ -433,11 +547,7 @@ class _Reader:
 
         depth = self._depth + 1
         found = self._analysis.of_function(function, bound, is_used, depth)
-        self.effects.add(found)
-
-
-def _name_of(callee: ast.AST) -> str:
-    return str(getattr(callee, "attr", None) or getattr(callee, "id", ""))
+        self.effects.add(found, self._reach)
 
 
 def _function_of(callee: Any) -> Any:
@@ -465,4 +575,4 @@ def _definition_of(code: types.CodeType) -> ast.AST | None:
 
 def _tested_names(function: ast.AST) -> set[str]:
     tests = (n.test for n in ast.walk(function) if isinstance(n, ast.If))
-    return {_name_of(node) for test in tests for node in ast.walk(test)}
+    return {name_of(node) for test in tests for node in ast.walk(test)}

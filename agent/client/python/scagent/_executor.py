@@ -33,19 +33,14 @@ from ._options import (
 )
 from ._outside import OutsidePaths
 from ._pickling import Codec
-from ._program import command_line
+from ._program import command_line, script_file
 from ._project import Choice, Project, project_of
 from ._repeats import freeze_repeated
 from ._script import check_guard
 from ._script_source import read_script
 from ._spool import File, Spool
 from ._submitter import Submitter, View
-from ._variables import (
-    Variables,
-    former_variables,
-    names_set_by,
-    withheld_values,
-)
+from ._variables import Variables, former_variables, names_set_by
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
@@ -64,8 +59,7 @@ class Executor(Submitter):
         initargs: the arguments of the initializer.
         max_tasks_per_child: replace each process after this many calls.
         project: a directory, or True for the current one. Each call runs in a
-            copy of it, with your environment variables, and with the changes
-            that the script's top level made to modules. The call's changes to
+            copy of it, with your environment variables. The call's changes to
             files are copied back.
         import_main: run the script's top-level code in each process first,
             like the spawn start method. The script needs a __main__ guard.
@@ -203,26 +197,27 @@ class Executor(Submitter):
                 codec.script = read_script(codec.modules)
 
             codec.settings.refresh()
-            segments: list[str] = []
-            files: set[File] = set()
-            if initializer is not None and not _sets_lock_of_tqdm(initializer):
-                pickled = codec.encode(initializer, tuple(initargs), {})
-                segments, files = pickled.segments, pickled.files
-
             words = flags_of(options) + further
             given = values_of(words, "env", "secret-env")
             with codec.notices.reading_image(image):
                 bridge = _connect(words, self._project, local, remedy)
 
             steps: list[object] = []
-            if self._project and not (import_main or self._is_like_loky):
+            files: set[File] = set()
+            if script_file() and not self._is_like_loky:
                 from ._replay_plan import Plan  # slow to import
 
                 # With local=True, calls inherit the credentials anyway.
                 names = [] if local else bridge.ready.get("credentials", [])
-                plan = Plan(codec, initializer, withheld_values(names, given))
+                plan = Plan(codec, initializer, names, given)
                 steps.extend(plan.steps)
                 files.update(plan.files)
+
+            segments: list[str] = []
+            if initializer is not None and not _sets_lock_of_tqdm(initializer):
+                pickled = codec.encode(initializer, tuple(initargs), {})
+                segments = pickled.segments
+                files.update(pickled.files)
         except BaseException:
             if bridge:
                 bridge.close()

@@ -67,11 +67,11 @@ class SharedExecutors:
             return self._plain
 
     def initialized_by(self, call: Call) -> Executor:
-        script = None
+        versions = Versions(None, lambda value: value)
         if self._options.get("import_main"):
-            script = self.plain()._codec.script
+            versions = self.plain()._codec.versions()
 
-        version = Versions(script).with_globals(call)
+        version = versions.with_globals(call)
         with self._lock:
             executor = self._initialized if version == self._version else None
             if not executor or _is_unusable(executor):

@@ -10,7 +10,6 @@ import io
 import mmap
 import os
 import pickle
-import random
 import sys
 import types
 from collections.abc import Iterable
@@ -37,6 +36,7 @@ from ._references import Table, WithTable, table_of
 from ._script import Script
 from ._segments import LARGE_BYTES, Cutter
 from ._settings import Settings
+from ._shared import Shared, is_random_generator
 from ._sink import Sink
 from ._spool import File, Spool
 from ._versions import (
@@ -144,6 +144,7 @@ class Codec(Decoder):
         self.settings = Settings(self.notices.once)
         self.outside: OutsidePaths | None = None
         self.script: Script | None = None
+        self.shared = Shared()
 
         self._call_cutter = Cutter(spool, LARGE_BYTES)
         self._definition_cutter = Cutter(spool, INLINE_DEFINITION_BYTES)
@@ -172,9 +173,15 @@ class Codec(Decoder):
     def pickle(self, value: object) -> Pickled:
         return self._pickle_by(CallPickler, value)
 
+    def pickle_setting(self, value: object) -> Pickled:
+        return self._pickle_by(_SettingPickler, value)
+
+    def versions(self) -> Versions:
+        return Versions(self.script, self.shared.stand_in)
+
     def _pickle_by(self, pickler: Callable[..., Any], value: Any) -> Pickled:
         pickled = Pickled(self, [], set(), {})
-        versions = Versions(self.script)
+        versions = self.versions()
         new_pickler = functools.partial(pickler, versions, pickled)
         pickled.segments = self._call_cutter.cut(value, new_pickler)
         pickled.files.update(_files(pickled.segments))
@@ -197,7 +204,7 @@ class Codec(Decoder):
         Importable ones, and other callables, are returned unchanged.
         """
         if _is_definition(function):
-            return self.define(function, Versions(self.script))
+            return self.define(function, self.versions())
         return function
 
     def _freeze_definition(
@@ -267,15 +274,6 @@ def name_of(function: Any) -> str:
     return name
 
 
-def _is_random_generator(cls: type) -> bool:
-    if issubclass(cls, random.Random):
-        return True
-
-    library = str(cls.__module__).partition(".")[0]
-    is_generator = cls.__name__ in ("Generator", "RandomState")
-    return is_generator and library in ("numpy", "torch")
-
-
 def _has_modules_by_value() -> bool:
     """Reports whether register_pickle_by_value of cloudpickle was used."""
     module = cloudpickle.cloudpickle
@@ -317,6 +315,9 @@ class _Namespace:
 class _Pickler(BasePickler):
     """Adds versions to the globals and classes that cloudpickle sends."""
 
+    # Whether a library's object is a reference even inside another object.
+    _shares_parts = True
+
     def __init__(self, codec: Codec, versions: Versions, sink: Sink) -> None:
         super().__init__(sink, buffer_callback=sink.offer)
         self._codec = codec
@@ -332,6 +333,10 @@ class _Pickler(BasePickler):
         # After `from os import environ`, a copy would leak every variable.
         if obj is os.environ and self._codec.modules.project:
             return getattr, (os, "environ")
+
+        if self._shares_parts:
+            if (reference := self._codec.shared.stand_in(obj)) is not obj:
+                return reference.__reduce__()
 
         script = self._codec.script
         if script and (named := reduce_by_name(obj, script)):
@@ -367,8 +372,9 @@ class _Pickler(BasePickler):
             return reduced
 
         make, (code, _, *rest), (attributes, slots), _, _, setter = reduced
+        stand_in = self._codec.shared.stand_in
         variables = [
-            (name, self._versions.of(value), value)
+            (name, self._versions.of(value), stand_in(value))
             for name, value in slots["__globals__"].items()
         ]
         slots["__globals__"] = {}
@@ -380,6 +386,8 @@ class _Pickler(BasePickler):
 
 class CallPickler(_Pickler):
     """Pickles a call, replacing its functions and classes with Definitions."""
+
+    _shares_parts = False  # a process pool copies arguments too
 
     def __init__(
         self, versions: Versions, into: Pickled, sink: Sink
@@ -423,6 +431,10 @@ class CallPickler(_Pickler):
         return super().reducer_override(obj)
 
 
+class _SettingPickler(CallPickler):
+    _shares_parts = True
+
+
 class _CallablePickler(CallPickler):
     """Notes whether a callable object contains a random generator."""
 
@@ -433,7 +445,7 @@ class _CallablePickler(CallPickler):
         self._into = into
 
     def reducer_override(self, obj: Any) -> Any:
-        if _is_random_generator(type(obj)):
+        if is_random_generator(type(obj)):
             self._into.has_generator = True
         return super().reducer_override(obj)
 

@@ -34,13 +34,6 @@ def script_file() -> str | None:
     return file if has_source else None
 
 
-def running_line() -> int:
-    """Returns the line that the script's top-level code has reached."""
-    main = vars(sys.modules["__main__"])
-    lines = [f.f_lineno for f in _frames() if f.f_globals is main]
-    return lines[-1] if lines else sys.maxsize
-
-
 def _is_script() -> bool:
     if is_interactive() and not _is_run_from_prompt():
         return False
@@ -61,10 +54,10 @@ def _is_run_from_prompt() -> bool:
 
 
 def _namespaces() -> Iterator[dict[str, Any]]:
-    return (frame.f_globals for frame in _frames())
+    return (frame.f_globals for frame in running_frames())
 
 
-def _frames() -> Iterator[FrameType]:
+def running_frames() -> Iterator[FrameType]:
     """Yields the main thread's frames, innermost first."""
     frame = sys._current_frames().get(threading.main_thread().ident or 0)
     while frame:

@@ -1,7 +1,7 @@
-"""Repeats in a worker process what the script's top level did to modules.
+"""Repeats in a worker process what the script did to modules.
 
 _replay_plan chooses the steps. If a step fails or can't be taken, calls raise
-an error, but only once the process has imported a module that the step
+an error or warn, but only once the process has imported a module that the step
 changes. Until then, the step can't matter.
 """
 
@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterable
 from typing import Any, Callable, NamedTuple
 
-from . import _settings, _state
+from . import _records, _settings, _state
 from ._imports import after_import
 from ._replay_guard import muted, without_io
 
@@ -28,6 +28,9 @@ class Place(NamedTuple):
     def package(self) -> str:
         return self.module.partition(".")[0]
 
+    def __str__(self) -> str:
+        return ".".join((self.module, *self.path))
+
 
 class Step(NamedTuple):
     """One change.
@@ -39,7 +42,9 @@ class Step(NamedTuple):
         problem: why it can't be taken, if the caller knows that already.
         trigger: a package whose import it waits for, to save the time.
         made_by: a module whose import makes the same change.
+        subject: what it changes, for messages.
         remedy: what the user can do about a problem.
+        is_required: whether a problem is an error, or only a warning.
     """
 
     label: str
@@ -48,9 +53,9 @@ class Step(NamedTuple):
     problem: str = ""
     trigger: str = ""
     made_by: str = ""
-    remedy: str = (
-        "Pass import_main=True, or make the change in an initializer."
-    )
+    subject: str = "an imported module"
+    remedy: str = "make the change in an initializer"
+    is_required: bool = False
 
 
 _failed: list[Step] = []
@@ -81,15 +86,22 @@ def _take(step: Step) -> None:
 
 
 def check() -> None:
-    """Raises RuntimeError if an imported module lacks a change."""
-    for step in _failed:
+    """Warns or raises RuntimeError if an imported module lacks a change."""
+    for step in _failed.copy():
         is_in_use = any(name in sys.modules for name in step.changed)
-        if is_in_use and step.made_by not in sys.modules:
-            raise RuntimeError(
-                f"Workers can't repeat the change that {step.label} makes to "
-                f"an imported module: {step.problem.rstrip('.')}. "
-                f"{step.remedy}"
-            )
+        if not is_in_use or step.made_by in sys.modules:
+            continue
+
+        text = (
+            f"repeat the change that {step.label} makes to {step.subject}: "
+            + step.problem.rstrip(".")
+        )
+        if step.is_required:
+            remedy = step.remedy[0].upper() + step.remedy[1:]
+            raise RuntimeError(f"Workers can't {text}. {remedy}.")
+
+        _records.notify(text, f"workers can't {text}; hint: {step.remedy}")
+        _failed.remove(step)
 
 
 def find(place: Place) -> Any:

@@ -8,12 +8,16 @@ modules. There are three ways to get there without running the whole script:
 2. Run the statement again, with the caller's values of the names it reads.
 3. Import a module that makes such a change, or that read the old value.
 
+Only the code above a __main__ guard is written to run twice. So any other
+statement is never run again, and only its assignments count, as with fork.
+
 _changes finds the changes, and _replay takes the steps on a worker.
 """
 
 from __future__ import annotations
 
 import ast
+import contextlib
 import copy
 import functools
 import importlib
@@ -24,95 +28,200 @@ from collections.abc import Iterator
 from typing import Any
 
 from . import _replay
-from ._changes import Analysis, Change, Effects, Kind, state_accessors
+from ._assignments import assignments_of, call_for, has_happened, is_sendable
+from ._changes import OF_PROCESS, Analysis, Change, Effects, Kind
 from ._pickling import Codec
-from ._program import running_line, script_file
+from ._program import running_frames
+from ._progress import statements_before
 from ._replay import Place, Step
 from ._replay_reads import READS_ALL, names_read
 from ._replay_statement import as_function
-from ._scopes import MISSING, executed, is_a, is_guard, statements, value_at
+from ._scopes import (
+    PLAIN,
+    Scope,
+    executed,
+    is_a,
+    is_guard,
+    statements,
+    value_at,
+)
 from ._settings import LIBRARIES
-from ._sink import Sink
+from ._sink import Overflow, Sink
 from ._spool import File
-from ._versions import BasePickler, globals_of
+from ._variables import withheld_values
+from ._versions import DEFINITION_TYPES, BasePickler, globals_of, is_importable
 
-SENDABLE = Kind.ASSIGNED, Kind.FILLED, Kind.SEEDED
-PLAIN = type(None), bool, int, float, complex, str, bytes
-UNSHARED = *PLAIN, tuple, types.ModuleType
+UNSHARED = *PLAIN, tuple, frozenset, types.ModuleType
 
-# A larger value is sent only if the user's code may read it.
+# A larger value is sent only by a required step, if the code may read it.
 MAX_CHEAP_BYTES = 1 << 20
 
 
 class Plan:
     """The steps for an executor's processes, and the files that they need.
 
-    There are no steps unless a script with a __main__ guard is running.
-    No step contains a value of withheld, which has credentials by their name.
+    It needs a running script, and also fills codec.shared. No step contains a
+    value of the variables in credentials, unless the -env values in given send
+    it anyway.
+
+    With a project, the steps for the code above a guard are required. Any
+    other step that can't be taken causes a warning.
     """
 
     def __init__(
-        self, codec: Codec, initializer: object, withheld: dict[str, bytes]
+        self,
+        codec: Codec,
+        initializer: object,
+        credentials: list[str],
+        given: list[str],
     ) -> None:
         self.steps: list[Step] = []
         self.files: set[File] = set()
-        if not script_file():
-            return
 
         self._codec = codec
-        self._withheld = withheld
+        self._credentials = credentials, given
         self._initializer = initializer or object()
         self._analysis = Analysis(codec.modules.is_own)
         self._script = self._analysis.source("__main__")
         self._visited = {"__main__"}
         self._earlier: list[str] = []  # the user's modules, as imported so far
         self._values: list[Step] = []  # the steps that only send a value
+        self._handled: set[Place] = set()  # whose value needs no further step
+        self._repeated: set[Place] = set()
+        self._touched: set[Place] = set()
 
+        self._add_running_code()
+
+        # The script may also have run a function that no statement names.
+        rest = self._analysis.of_script()
+        self._add_assignments(rest, Step("the script", ()))
+
+        for place in self._touched - self._repeated:
+            codec.shared.copy_all(place.package)
+        for place in rest.touched:
+            codec.shared.watch(place)
+
+    def _add_running_code(self) -> None:
+        frames = [
+            frame
+            for frame in running_frames()
+            if self._analysis.is_own(str(frame.f_globals.get("__name__")))
+        ]
+        self._analysis.variables.update(self._script.scope.variables)
+        for frame in reversed(frames):
+            self._analysis.variables.update(frame.f_locals)
+
+        self._share(self._script.scope)
+        if not any(f.f_locals is self._script.scope.variables for f in frames):
+            self._add_top_level(sys.maxsize)  # the main thread has finished
+
+        for frame in reversed(frames):
+            source = self._analysis.source(frame.f_globals["__name__"])
+            if frame.f_locals is self._script.scope.variables:
+                self._add_top_level(frame.f_lineno)
+            elif frame.f_code.co_name == "<module>":
+                self._add_block(source.tree.body, frame.f_lineno, source.scope)
+            elif node := source.functions.get(frame.f_code.co_firstlineno):
+                scope = source.scope.for_function(frame.f_code)
+                scope.local_values = dict(frame.f_locals)
+                self._add_block(node.body, frame.f_lineno, scope)
+
+    def _add_top_level(self, line: int) -> None:
         body = self._script.tree.body
-        if any(map(is_guard, body)):
-            self._learn_shared_objects()
-            last_line = running_line()
-            for node in body:
-                if (node.end_lineno or 0) < last_line:
-                    self._add_statement(node)
-
-    def _learn_shared_objects(self) -> None:
-        """Finds globals such as settings, from `settings = config.get()`."""
         scope = self._script.scope
+        is_guarded = any(map(is_guard, body))
+        self._learn_aliases(scope)
+
+        for node in body:
+            if is_guard(node) or not is_guarded or line <= node.end_lineno:
+                self._add_block([node], line, scope)
+            elif not self._codec.script:  # import_main runs it
+                self._add_statement(node)
+
+    def _add_block(self, body: list[ast.stmt], line: int, scope: Scope) -> None:
+        """Adds the steps for code that workers must not run again."""
+        self._learn_aliases(scope)
+        for node in statements_before(body, line):
+            if is_guard(node) and scope is self._script.scope:
+                self._add_block(getattr(node, "body"), line, scope)
+                continue
+
+            step = Step(_label_of(node, scope), ())
+            for inner in statements(node):
+                scope.learn(inner)
+                for module in scope.imported_by(inner):
+                    self._visit(module, is_required=False)
+
+            effects = self._analysis.of_statement(node, scope)
+            self._touched |= effects.touched
+            self._add_assignments(effects, step)
+        self._share(scope)
+
+    def _learn_aliases(self, scope: Scope) -> None:
+        """Finds names such as settings, from `settings = config.get()`."""
         names = {
             id(value): name
-            for name, value in scope.variables.items()
+            for name, value in (scope.local_values or scope.variables).items()
             if name not in scope.places and not name.startswith("__")
             if not is_a(value, *UNSHARED) and not callable(value)
         }
 
         for module in filter(self._is_own, self._script.imports):
             for name, value in vars(sys.modules[module]).copy().items():
-                if id(value) in names:
+                if id(value) in names and module != scope.module:
                     scope.places[names[id(value)]] = Place(module, (name,))
+
+    def _share(self, scope: Scope) -> None:
+        """Notes the objects that a scope has imported from libraries."""
+        for place in scope.places.values():
+            value = value_at(place)
+            if self._analysis.is_own(place.module) or is_a(value, *UNSHARED):
+                continue
+            if not is_a(value, *DEFINITION_TYPES) or not is_importable(value):
+                self._codec.shared.add(value, place)
 
     def _is_own(self, module: str) -> bool:
         return module != "__main__" and self._analysis.is_own(module)
 
     def _add_statement(self, node: ast.stmt) -> None:
-        label = f"line {node.lineno} of {os.path.basename(self._script.file)}"
+        """Adds the steps for a statement above the guard."""
+        scope = self._script.scope
+        label = _label_of(node, scope)
         for inner in statements(node):
-            for module in self._script.scope.imported_by(inner):
-                self._visit(module)
+            for module in scope.imported_by(inner):
+                self._visit(module, is_required=True)
             for module in self._imported_for_effect(inner):
                 self._add_import(module, Step(label, ()))
 
-        effects = self._analysis.of_statement(node, self._script.scope)
+        effects = self._analysis.of_statement(node, scope)
+        self._touched |= effects.touched
         if not effects.changes:
             return
 
-        step = Step(label, _changed_modules(effects.changes))
-        if self._calls_initializer(node) or self._is_covered(effects.changes):
+        step = self._step_for(label, effects.changes, is_required=True)
+        if self._calls_initializer(node):
             step = step._replace(changed=())  # so a failure is no error
 
         self._import_readers(effects.changes, step)
-        if not self._add_values(effects.changes, step):
-            self._add_rerun(node, effects, step)
+        if self._add_values(effects, step) or self._add_rerun(
+            node, effects, step
+        ):
+            self._repeated |= effects.touched
+
+    def _step_for(
+        self, label: str, changes: list[Change], is_required: bool
+    ) -> Step:
+        step = Step(
+            label,
+            () if self._is_covered(changes) else _changed_modules(changes),
+            remedy="pass import_main=True, or " + Step("", ()).remedy,
+        )
+
+        # Code that sets up logging or the process often opens files too.
+        is_of_process = all(OF_PROCESS.match(c.place.module) for c in changes)
+        if is_required and self._codec.modules.project and not is_of_process:
+            return step._replace(is_required=True)
+        return step
 
     def _calls_initializer(self, node: ast.stmt) -> bool:
         calls = (n for n in executed(node) if isinstance(n, ast.Call))
@@ -128,7 +237,7 @@ class Plan:
         places = {change.place for change in effects.changes}
         return all(change.place in places for change in changes)
 
-    def _visit(self, module: str) -> None:
+    def _visit(self, module: str, is_required: bool) -> None:
         """Adds the steps for one of the user's modules and its imports."""
         if module in self._visited:
             return
@@ -137,25 +246,26 @@ class Plan:
         if not self._is_own(module):
             return
 
-        for imported in self._analysis.source(module).imports:
-            self._visit(imported)
+        source = self._analysis.source(module)
+        for imported in source.imports:
+            self._visit(imported, is_required)
         self._earlier.append(module)
+        self._share(source.scope)
 
         effects = self._analysis.of_module(module)
         changes = [c for c in effects.changes if c.place.module != module]
         if not changes:
             return
 
-        label = f"the import of {module}"
-        step = Step(label, _changed_modules(changes), made_by=module)
-        if self._is_covered(changes):
-            step = step._replace(changed=())
+        step = self._step_for(f"the import of {module}", changes, is_required)
+        step = step._replace(made_by=module)
 
         self._import_readers(changes, step)
         if not effects.uses_files:
             self._add_import(module, step)
-        elif not self._add_values(changes, step):
+        elif not self._add_values(Effects(changes), step):
             self.steps.append(step._replace(problem="it also uses files"))
+            self._touched |= effects.touched
 
     def _imported_for_effect(self, node: ast.AST) -> Iterator[str]:
         """Yields the modules that the script imports but never refers to.
@@ -219,27 +329,80 @@ class Plan:
             changed = set(step.changed)
             self.steps += [s for s in self._values if changed & {*s.changed}]
 
-    def _add_values(self, changes: list[Change], step: Step) -> bool:
+    def _add_values(self, effects: Effects, step: Step) -> bool:
         """Sends the changed values if that is possible for all of them."""
-        if any(change.kind not in SENDABLE for change in changes):
+        if not all(is_sendable(c, self._analysis) for c in effects.changes):
             return False
 
-        steps = []
-        for change in dict.fromkeys(changes):
-            try:
-                function, *args = self._omission(change) or _call_for(change)
-                if args[-1] is MISSING:  # the assignment was skipped
-                    continue
-                ready = self._with_call(step, function, *args)
-            except Exception:
-                return False
+        changes = [
+            change
+            for change in dict.fromkeys(effects.changes)
+            if has_happened(change, self._analysis)
+        ]
+        if not step.is_required:
+            self._add_optional_values(changes, effects.flags, step)
+            return True
 
-            trigger = self._trigger_for([change], args[-1])
-            steps.append(ready._replace(trigger=trigger))
+        try:
+            steps = [
+                self._sending(c, self._omission(c) or call_for(c), step)
+                for c in changes
+            ]
+        except Exception:
+            return False
 
         self.steps += steps
         self._values += steps
+        self._handled.update(change.place for change in changes)
         return True
+
+    def _add_assignments(self, effects: Effects, step: Step) -> None:
+        changes = [
+            assignment
+            for change in dict.fromkeys(effects.changes)
+            for assignment in assignments_of(change, self._analysis)
+            if assignment.place not in self._handled
+            if has_happened(assignment, self._analysis)
+        ]
+        self._import_readers(changes, step)
+        self._add_optional_values(changes, effects.flags, step)
+
+    def _add_optional_values(
+        self, changes: list[Change], flags: set[Place], step: Step
+    ) -> None:
+        """Sends each value that is small, and warns about the others."""
+        # A flag would keep workers from doing the work for themselves.
+        self._handled |= flags
+
+        for change in changes:
+            if change.place in flags:
+                continue
+
+            is_covered = self._is_covered([change])
+            changed = () if is_covered else (change.place.module,)
+            ready = Step(step.label, changed, subject=str(change.place))
+            ready = ready._replace(made_by=step.made_by)
+
+            try:
+                call = call_for(change)
+                _check_cheap(call[-1])
+                ready = self._sending(change, call, ready)
+            except Overflow:
+                ready = ready._replace(problem="the value exceeds 1 MiB")
+            except Exception as error:
+                ready = ready._replace(problem=str(error) or repr(error))
+
+            self.steps.append(ready)
+            self._values.append(ready)
+            self._handled.add(change.place)
+            if not ready.problem:
+                self._repeated.add(change.place)
+
+    def _sending(
+        self, change: Change, call: tuple[Any, ...], step: Step
+    ) -> Step:
+        trigger = self._trigger_for([change], call[-1])
+        return self._with_call(step, *call)._replace(trigger=trigger)
 
     def _omission(self, change: Change) -> tuple[Any, ...] | None:
         """Returns a call of _replay.omit for a costly and unread global."""
@@ -253,11 +416,14 @@ class Plan:
         if change.kind is Kind.FILLED and sys.getrefcount(variables[name]) > 2:
             return None
 
-        if _is_cheap(variables.get(name)):
+        with contextlib.suppress(Exception):
+            _check_cheap(variables.get(name))
             return None
         if self._names_read & {name, *READS_ALL}:
             return None
-        return _replay.omit, Step("the script", (module,)), module, name
+
+        step = self._step_for("the script", [change], is_required=True)
+        return _replay.omit, step._replace(changed=(module,)), module, name
 
     @functools.cached_property
     def _names_read(self) -> set[str]:
@@ -265,7 +431,7 @@ class Plan:
         trees = [self._analysis.source(module).tree for module in own]
         return names_read(self._script.tree, trees)
 
-    def _add_rerun(self, node: ast.stmt, effects: Effects, step: Step) -> None:
+    def _add_rerun(self, node: ast.stmt, effects: Effects, step: Step) -> bool:
         try:
             if effects.changes_copy:
                 raise ValueError("it uses a name from `from ... import`")
@@ -274,7 +440,7 @@ class Plan:
             step = self._with_call(step, _replay.run, *statement)
         except Exception as error:
             self.steps.append(step._replace(problem=str(error) or repr(error)))
-            return
+            return False
 
         needed = [
             *globals_of(statement.function).values(),
@@ -283,6 +449,7 @@ class Plan:
         ]
         trigger = self._trigger_for(effects.changes, needed)
         self.steps.append(step._replace(trigger=trigger))
+        return not step.problem
 
     def _trigger_for(self, changes: list[Change], needed: object) -> str:
         """Returns the package whose import a step can wait for, if any.
@@ -291,20 +458,22 @@ class Plan:
         nothing from outside the package.
         """
         package = changes[0].place.package
-        for place, kind in changes:
+        for place, kind, _ in changes:
             if place.package != package or kind is Kind.ANYWHERE:
                 return ""
         return package if _belongs_to(needed, package) else ""
 
     def _with_call(self, step: Step, *call: object) -> Step:
-        pickled = self._codec.pickle(call)
-        for name, value in self._withheld.items():
+        pickled = self._codec.pickle_setting(call)
+        withheld = withheld_values(*self._credentials, not step.is_required)
+        for name, value in withheld.items():
             if pickled.contains(value):
                 return step._replace(
                     problem=f"it contains the value of {name}, which looks "
                     "like a credential",
-                    remedy=f'To send it, pass env=["{name}"]. If calls can do '
-                    "without the change, move it under the __main__ guard.",
+                    remedy=f'to send it, pass env=["{name}"]'
+                    + ", or else move the change under the __main__ guard"
+                    * step.is_required,
                 )
 
         self.files |= pickled.files
@@ -317,36 +486,15 @@ def _changed_modules(changes: list[Change]) -> tuple[str, ...]:
     return tuple({change.place.module for change in changes})
 
 
-def _is_cheap(value: object) -> bool:
-    """Reports whether a value has a small pickle."""
+def _label_of(node: ast.stmt, scope: Scope) -> str:
+    file = os.path.basename(scope.variables["__file__"])
+    return f"line {node.lineno} of {file}"
+
+
+def _check_cheap(value: object) -> None:
+    """Raises Overflow or another exception unless value has a small pickle."""
     sink = Sink(MAX_CHEAP_BYTES)
-    try:
-        BasePickler(sink, buffer_callback=sink.offer).dump(value)
-    except Exception:  # including Overflow
-        return False
-    return True
-
-
-def _call_for(change: Change) -> tuple[Any, ...]:
-    """Returns a function of _replay and its arguments. The value is last."""
-    place = change.place
-    value = value_at(place)
-
-    if change.kind is Kind.FILLED:
-        contents = dict(value) if isinstance(value, dict) else list(value)
-        return _replay.fill, place, contents
-
-    if change.kind is Kind.SEEDED:
-        # The script may have drawn numbers since, so the seed isn't enough.
-        getter, setter = state_accessors(value) or ("", "")
-        state = getattr(value, getter)()
-        return _replay.call, Place(place.module, (setter,)), state
-
-    # getattr would unwrap a staticmethod.
-    owner = Place(place.module, place.path[:-1])
-    name = place.path[-1]
-    value = getattr(value_at(owner), "__dict__", {}).get(name, value)
-    return _replay.assign, owner, name, value
+    BasePickler(sink, buffer_callback=sink.offer).dump(value)
 
 
 def _belongs_to(value: Any, package: str) -> bool:

@@ -10,9 +10,8 @@ from typing import Any, NamedTuple
 
 from ._changes import Analysis, Source
 from ._replay import Place
-from ._scopes import FUNCTIONS, executed
+from ._scopes import DEFINITIONS, FUNCTIONS, executed
 
-DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 BLOCKS = "body", "orelse", "finalbody"
 
 

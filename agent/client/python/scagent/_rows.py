@@ -45,7 +45,7 @@ class RowEncoder:
         self._definitions: dict[bytes, list[str]] = {}
         self._files: dict[str, bytes] = {}
         self._free_bytes = MAX_PREAMBLE_BYTES
-        self._versions = Versions(codec.script)
+        self._versions = codec.versions()
         self._pickler = _RowPickler(codec, self._versions)
 
         self.preamble: tuple[list[str], ...] = ()

@@ -18,6 +18,8 @@ from ._replay import Place
 
 MISSING: Any = object()
 FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda
+DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
+PLAIN = type(None), bool, int, float, complex, str, bytes
 
 
 def is_guard(node: ast.AST) -> bool:
@@ -57,9 +59,14 @@ def statements(node: ast.AST) -> Iterator[ast.AST]:
 
     yield node
     if not isinstance(node, FUNCTIONS):
-        for block in "body", "handlers", "cases", "orelse", "finalbody":
-            for inner in getattr(node, block, ()):
+        for block in blocks_of(node):
+            for inner in block:
                 yield from statements(inner)
+
+
+def blocks_of(node: ast.AST) -> list[list[Any]]:
+    names = "body", "handlers", "cases", "orelse", "finalbody"
+    return [getattr(node, name, []) for name in names]
 
 
 def value_at(place: Place) -> Any:
@@ -102,7 +109,9 @@ class Scope:
         places: for each imported name or alias, where its object belongs.
         copied: the places from which a name got its value, even if one of
             the two has been assigned since.
-        local_names: the function's other local names, whose values are gone.
+        local_names: the function's other local names.
+        local_values: their values, if the call is still running.
+        declared: the names of the function's global statements.
     """
 
     def __init__(self, variables: dict[str, Any]) -> None:
@@ -111,11 +120,14 @@ class Scope:
         self.places: dict[str, Place] = {}
         self.copied: set[Place] = set()
         self.local_names: set[str] = set()
+        self.local_values: dict[str, Any] = {}
+        self.declared: set[str] = set()
 
-    def for_function(self, code: types.CodeType) -> Scope:
+    def for_function(self, code: types.CodeType | None) -> Scope:
         inner = Scope(self.variables)
-        inner.local_names = {*code.co_varnames, *code.co_cellvars}
-        inner.local_names.update(code.co_freevars)
+        if code:
+            inner.local_names = {*code.co_varnames, *code.co_cellvars}
+            inner.local_names.update(code.co_freevars)
 
         for name in self.places.keys() - inner.local_names:
             inner.places[name] = self.places[name]
@@ -181,7 +193,9 @@ class Scope:
 
         if node.id in self.local_names:
             place = self.places.get(node.id)
-            return value_at(place) if place else MISSING
+            if place:
+                return value_at(place)
+            return self.local_values.get(node.id, MISSING)
         return self.variables.get(node.id, getattr(builtins, node.id, MISSING))
 
     def exact_place(self, node: ast.AST) -> Place | None:
@@ -218,7 +232,9 @@ class Scope:
     def _place_of_name(self, name: str) -> Place | None:
         if name in self.places:
             return self.places[name]
-        if name in self.local_names or name not in self.variables:
+        if name in self.local_names:
+            return _place_of_module(self.local_values.get(name))
+        if name not in self.variables:
             return None
 
         if module := _place_of_module(self.variables[name]):

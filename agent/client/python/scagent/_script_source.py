@@ -13,9 +13,8 @@ from ._modules import Modules
 from ._notices import warn
 from ._program import script_file
 from ._records import describe_caller
+from ._scopes import DEFINITIONS
 from ._script import NAME, NEEDS_GUARD, Script
-
-DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 
 
 def read_script(modules: Modules) -> Script | None:

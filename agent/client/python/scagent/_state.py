@@ -268,14 +268,15 @@ def expire_globals() -> None:
 def set_function(function: Any, state: tuple[Any, ...]) -> None:
     setter, inner_state, module_name, variables = state
     setter(function, inner_state)
-    _assign(functools.partial(_set_globals, module_name, variables))
+    assign(functools.partial(_set_globals, module_name, variables))
 
 
 def set_class(cls: type, state: tuple[Any, ...]) -> None:
-    _assign(functools.partial(_set_attributes, cls, *state))
+    assign(functools.partial(_set_attributes, cls, *state))
 
 
-def _assign(assignment: Assignment) -> None:
+def assign(assignment: Assignment) -> None:
+    """Makes an assignment now, and whenever its definition is used again."""
     assignment()
     if _recordings:
         _recordings[-1].append(assignment)

@@ -134,16 +134,20 @@ def former_variables() -> dict[str, str]:
     }
 
 
-def withheld_values(names: list[str], given: list[str]) -> dict[str, bytes]:
+def withheld_values(
+    names: list[str], given: list[str], of_script: bool
+) -> dict[str, bytes]:
     """Returns the inherited values of names that these -env values don't send.
 
-    It leaves out those that are too short to search for.
+    of_script adds the variables that the script has created. Values that are
+    too short to search for are left out.
     """
+    variables = {**os.environ, **_at_start()} if of_script else _at_start()
     copied = names_set_by(word for word in given if "=" not in word)
     literals = {word.partition("=")[2] for word in given}
     return {
         name: os.fsencode(value)
-        for name, value in _at_start().items()
+        for name, value in variables.items()
         if name in names or FORMER + name in names
         if name not in copied and value not in literals
         if len(value) >= MIN_SEARCHED_LENGTH

@@ -8,10 +8,11 @@ from __future__ import annotations
 import contextlib
 import functools
 import hashlib
+import importlib
 import pickle
 import sys
 import types
-from typing import Any
+from typing import Any, Callable
 
 import cloudpickle
 
@@ -94,6 +95,11 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         if cls is functools.cached_property:
             return cls, (obj.func,), {"attrname": obj.attrname}
 
+        # cloudpickle doesn't know a module with a class of its own, as mpmath.
+        if issubclass(cls, types.ModuleType) and cls is not types.ModuleType:
+            if sys.modules.get(obj.__name__) is obj:
+                return importlib.import_module, (obj.__name__,)
+
         if issubclass(cls, types.FunctionType) and not is_importable(obj):
             obj = self._hints.guard_function(obj)
         if is_patch(obj):
@@ -108,8 +114,11 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
 class Versions:
     """The versions of values at one moment. Each value is hashed once."""
 
-    def __init__(self, script: _script.Script | None = None) -> None:
+    def __init__(
+        self, script: _script.Script | None, stand_in: Callable[[Any], object]
+    ) -> None:
         self._script = script
+        self._stand_in = stand_in
         self._known: dict[int, tuple[object, _Hash]] = {}
 
     def clear(self) -> None:
@@ -137,7 +146,7 @@ class Versions:
     def _hash(self, value: object) -> _Hash:
         if id(value) not in self._known:
             hashed = _Hash()
-            _HashPickler(hashed, self._script).dump(value)
+            _HashPickler(hashed, self._script).dump(self._stand_in(value))
             self._known[id(value)] = value, hashed
         return self._known[id(value)][1]
 

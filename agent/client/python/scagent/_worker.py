@@ -35,7 +35,7 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _files, _kept, _preamble, _script, _settings, _state
+from . import _files, _kept, _preamble, _replay, _script, _settings, _state
 from ._chunk_loop import SCALARS, Loop
 from ._chunk_variables import INDEX, TASK_ID
 from ._hostbound import explain_missing_memory
@@ -92,7 +92,6 @@ class Worker:
         self._directory = _state.path_of("")
         self._calls_left = settings["calls"] or sys.maxsize
         self._is_like_loky = settings["like_loky"]
-        self._check_replay: Callable[[], None] = lambda: None
         self._broken: tuple[BaseException, bool] | None = None
         self._mappings = settings["project"] and Mappings(self._directory)
         self._inventory = Inventory(settings["expects_own_python"])
@@ -120,21 +119,14 @@ class Worker:
         call = None
         relay.is_initializing = True
         try:
-            self._replay(settings["steps"])
             with _script.loaded(settings["script"], relay):
+                _replay.start(settings["steps"])
                 if initializer:
                     call = _load_call(initializer)
                     _initialize(*call)
         except BaseException as error:
             self._broken = error, call is not None
         relay.is_initializing = False
-
-    def _replay(self, steps: list[Any]) -> None:
-        if steps:
-            from . import _replay  # most processes start faster without it
-
-            _replay.start(steps)
-            self._check_replay = _replay.check
 
     def call(self, *args: Any) -> list[object]:
         if isinstance(args[0], dict):
@@ -224,10 +216,10 @@ class Worker:
         try:
             function, args, kwargs = _load_call(segments)
             is_loaded = True
-            self._check_replay()
+            _replay.check()
 
             value = function(*args, **kwargs)
-            self._check_replay()  # the function may have imported more modules
+            _replay.check()  # the function may have imported more modules
             return [RETURNED, _encode(value, path)]
         except _Unwritten:
             raise
