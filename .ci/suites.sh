@@ -88,11 +88,12 @@ suite_platforms() { GOGC=400 test/suites/platforms.sh; }
 prepare_release() { install_tools unzip && install_client_tools && install_from_conda goreleaser; }
 suite_release() { GOGC=400 test/suites/release.sh; }
 
-# The oldest and the newest versions that the packages support.
+# The oldest and the newest versions that the packages support, and Python 3.14, whose bytecode differs from both.
 suite_versions() {
   local status=0
   clients_with python=3.9 nodejs=26 joblib=1.2 cloudpickle=2.2 || status=1
   clients_with python=3.14 nodejs=26 joblib cloudpickle ipython=9 || status=1
+  clients_with python=3.15 nodejs=26 joblib cloudpickle ipython=9 || status=1
   return $status
 }
 

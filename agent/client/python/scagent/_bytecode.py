@@ -13,13 +13,22 @@ import types
 import warnings
 from importlib.util import MAGIC_NUMBER
 from pathlib import Path
+from typing import Any
+
+# _decode knows the bytecode up to this version. Newer versions use dis.
+NEWEST_KNOWN = 3, 15
 
 IMPORT_NAME = dis.opmap["IMPORT_NAME"]
 LOAD_CONST = dis.opmap["LOAD_CONST"]
-LOAD_GLOBAL = dis.opmap["LOAD_GLOBAL"]
-CHANGE_GLOBAL = dis.opmap["STORE_GLOBAL"], dis.opmap["DELETE_GLOBAL"]
 CACHE = dis.opmap.get("CACHE")
-LOAD_SMALL_INT = dis.opmap.get("LOAD_SMALL_INT")  # from Python 3.14 on
+USE_GLOBAL = {n for name, n in dis.opmap.items() if name.endswith("_GLOBAL")}
+
+# The number of flag bits below the index in co_names, by opcode.
+FLAG_BITS = {
+    **dict.fromkeys(USE_GLOBAL, 0),
+    dis.opmap["LOAD_GLOBAL"]: 1 if sys.version_info >= (3, 11) else 0,
+    IMPORT_NAME: 2 if sys.version_info >= (3, 15) else 0,
+}
 
 # A .pyc file begins with a magic number, flags, and its source's time and
 # size. See PEP 552.
@@ -72,46 +81,56 @@ def _own_imports(code: types.CodeType, package: str) -> list[str]:
     # The two instructions before IMPORT_NAME load its level and its fromlist.
     steps = _instructions(code)
     names = []
-    for level, members, (opcode, number) in zip(steps, steps[1:], steps[2:]):
+    for (_, level), (_, members), step in zip(steps, steps[1:], steps[2:]):
+        opcode, module = step
         if opcode != IMPORT_NAME:
             continue
 
-        depth = level[1]
-        if level[0] != LOAD_SMALL_INT:
-            depth = code.co_consts[depth]
-        fromlist = members[0] == LOAD_CONST and code.co_consts[members[1]]
-
         with contextlib.suppress(ImportError):
-            relative = "." * depth + code.co_names[number]
-            name = importlib.util.resolve_name(relative, package)
+            name = importlib.util.resolve_name("." * level + module, package)
             names.append(name)
-            names += [f"{name}.{member}" for member in fromlist or ()]
+            if isinstance(members, tuple):
+                names += [f"{name}.{member}" for member in members]
     return names
 
 
 def globals_in(code: types.CodeType) -> set[str]:
     """Returns the globals that code uses, without those of nested code."""
-    # From Python 3.11 on, the lowest bit of LOAD_GLOBAL's argument is a flag.
-    shift = int(sys.version_info >= (3, 11))
-
-    names = set()
-    for opcode, number in _instructions(code):
-        if opcode == LOAD_GLOBAL:
-            names.add(code.co_names[number >> shift])
-        elif opcode in CHANGE_GLOBAL:
-            names.add(code.co_names[number])
-    return names
+    steps = _instructions(code)
+    return {name for opcode, name in steps if opcode in USE_GLOBAL}
 
 
-def _instructions(code: types.CodeType) -> list[tuple[int, int]]:
-    """Returns opcodes and their arguments. dis is too slow for a package."""
+def _instructions(code: types.CodeType) -> list[tuple[int, Any]]:
+    """Returns opcodes and the values of their arguments."""
+    if sys.version_info[:2] <= NEWEST_KNOWN:
+        return _decode(code)
+
+    steps = dis.get_instructions(code)
+    return [(s.opcode, s.argval) for s in steps if s.opname != "EXTENDED_ARG"]
+
+
+def _decode(code: types.CodeType) -> list[tuple[int, Any]]:
+    """Replaces dis, which is too slow for a package.
+
+    It looks up only globals, imported modules and constants. Any other
+    argument stays a number.
+    """
     raw = code.co_code
     steps = []
     high = 0
     for opcode, low in zip(raw[::2], raw[1::2]):
+        if opcode == CACHE:
+            continue
+
+        value: Any = high | low
+        high = 0
         if opcode == dis.EXTENDED_ARG:
-            high = (high | low) << 8
-        elif opcode != CACHE:
-            steps.append((opcode, high | low))
-            high = 0
+            high = value << 8
+            continue
+
+        if opcode == LOAD_CONST:
+            value = code.co_consts[value]
+        elif opcode in FLAG_BITS:
+            value = code.co_names[value >> FLAG_BITS[opcode]]
+        steps.append((opcode, value))
     return steps

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Any, Callable
 
 from ._hostbound import cannot_share
-from ._versions import closure_of, globals_of, is_importable
+from ._versions import DICTS, closure_of, globals_of, is_importable
 
 MAX_DEPTH = 12
 MAX_CHILDREN = 200
@@ -80,7 +80,7 @@ def _parts_of(value: Any) -> Iterable[Part]:
         names = "func", "args", "keywords"
         return [(f".{name}", getattr(value, name)) for name in names]
 
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return ((f"[{key!r}]", item) for key, item in value.items())
     if isinstance(value, (list, tuple)):
         return ((f"[{i}]", item) for i, item in enumerate(value))

@@ -17,6 +17,8 @@ from typing import Any, Callable
 
 import cloudpickle
 
+from ._state import SENTINELS
+
 IsImportable = Callable[[Any], bool]
 
 # pickle would refer to instances of these types by name, and a worker can't
@@ -124,7 +126,7 @@ class _Probe(cloudpickle.CloudPickler):  # type: ignore[misc]
         if type(obj) is typing.ForwardRef:
             return type(obj), (obj.__forward_arg__,)
 
-        is_code = isinstance(obj, (type, types.FunctionType))
+        is_code = isinstance(obj, (type, types.FunctionType, *SENTINELS))
         if is_code and not self.is_importable(obj) or _is_local_name(obj):
             self.has_local_parts = True
             return tuple, ()

@@ -24,6 +24,7 @@ from collections.abc import Sequence
 from concurrent.futures import Future
 from typing import Any, Callable
 
+from ._state import SENTINELS
 from ._versions import DEFINITION_TYPES, BasePickler, closure_of, is_importable
 
 Objects = dict[int, object]  # by id
@@ -34,6 +35,7 @@ ATOMS = frozenset({int, float, complex, bool, str, bytes, type(None)})
 # identity, or their identity doesn't matter.
 _OPAQUE = (
     *DEFINITION_TYPES,
+    *SENTINELS,
     types.ModuleType,
     types.CodeType,
     datetime.tzinfo,

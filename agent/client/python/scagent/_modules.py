@@ -20,6 +20,7 @@ from pathlib import Path
 from ._bytecode import imports_of, imports_of_module, read_cached
 from ._companions import Companions
 from ._edits import Edits
+from ._lazy import pending_names
 from ._project import Project
 
 # These installed packages are sent too, so that workers need only Python.
@@ -89,6 +90,8 @@ class Modules:
                 self._scan()
             for name, file in self._edits.find():
                 self._add_file(name, file)
+            for name in pending_names() - self._visited:
+                self._add_by_name(name)
 
             if self.project and self._path != sys.path:
                 self._path = sys.path.copy()

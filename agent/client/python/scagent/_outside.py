@@ -9,10 +9,11 @@ import sys
 import types
 from collections.abc import Iterable
 from pathlib import PurePath
+from typing import Any
 
 from ._notices import Notices
 from ._project import Project
-from ._versions import closure_of, globals_of
+from ._versions import DICTS, closure_of, globals_of
 
 # Every host has its own copy of these directories, so they cause no warning.
 SYSTEM = "/bin/", "/dev/", "/etc/", "/lib/", "/proc/", "/sys/", "/usr/"
@@ -42,7 +43,7 @@ class OutsidePaths:
         others = [os.path.join(p, "") for p in (sys.prefix, *shown) if p]
         self._reachable = (*SYSTEM, *others)
 
-    def check(self, values: Iterable[object], depth: int = 0) -> None:
+    def check(self, values: Iterable[Any], depth: int = 0) -> None:
         for value in itertools.islice(values, MAX_CHILDREN):
             if self._left <= 0:
                 return
@@ -55,7 +56,7 @@ class OutsidePaths:
                 self._check_function(value, depth + 1)
             elif type(value) is functools.partial:
                 self.check((value.func, value.args, value.keywords), depth + 1)
-            elif type(value) is dict:
+            elif type(value) in DICTS:
                 self.check(value.values(), depth + 1)
             elif type(value) is list or type(value) is tuple:
                 self.check(value, depth + 1)

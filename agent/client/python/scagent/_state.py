@@ -10,6 +10,7 @@ changed.
 from __future__ import annotations
 
 import binascii
+import builtins
 import collections
 import functools
 import os
@@ -19,7 +20,14 @@ import types
 from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
-from . import _files, _kept
+from . import _files, _kept, _lazy
+
+_lazy.register()
+
+# The built-in type of Python 3.15, in a tuple that is empty before that.
+SENTINELS: tuple[Any, ...] = ()
+if sys.version_info >= (3, 15):
+    SENTINELS = (builtins.sentinel,)
 
 # A segment of a pickle is base64, or the name of an input with this prefix.
 FILE_PREFIX = ".scagent-part-"
@@ -141,16 +149,16 @@ def _find_original(
 
 
 def _substitute(module_name: str, qualname: str, pickled: bytes) -> object:
-    """Returns this process's class of that name, or else unpickles a copy."""
+    """Returns this process's class or sentinel of that name, or a copy."""
     found: object = sys.modules.get(module_name)
     for name in qualname.split("."):
         found = getattr(found, name, None)
 
-    if isinstance(found, type):
+    if isinstance(found, (type, *SENTINELS)):
         return found
     if not pickled:
         raise pickle.UnpicklingError(
-            f"Can't load the result without the class {qualname}. "
+            f"Can't load the result without {qualname}. "
             "Define or import it in this program."
         )
     return pickle.loads(pickled)
@@ -213,8 +221,13 @@ def namespace(name: str, attributes: dict[str, Any]) -> dict[str, Any]:
 
 
 @functools.cache
-def sentinel(token: int) -> object:
-    value = object()
+def sentinel(token: int, name: str | None = None, text: str = "") -> object:
+    """Returns the stand-in for a plain object, or for a named sentinel."""
+    value: Any = object()
+    if name is not None:
+        value = SENTINELS[0](name, repr=text)
+        value.__module__ = "__main__"
+
     tokens[id(value)] = token
     return value
 

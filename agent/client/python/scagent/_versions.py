@@ -5,6 +5,7 @@ A value's hash is called its version.
 
 from __future__ import annotations
 
+import builtins
 import contextlib
 import functools
 import hashlib
@@ -16,12 +17,13 @@ from typing import Any, Callable
 
 import cloudpickle
 
-from . import _script, _state
+from . import _lazy, _script, _state
 from ._bytecode import globals_in
 from ._hints import Hints
 
 CachedFunction = type(functools.cache(len))
 DEFINITION_TYPES = (types.FunctionType, type, CachedFunction)
+DICTS: tuple[Any, ...] = dict, getattr(builtins, "frozendict", dict)
 
 Global = tuple[str, str]  # a module name and a variable name
 
@@ -39,6 +41,11 @@ def is_importable(definition: Any) -> bool:
     for name in getattr(definition, "__qualname__", "").split("."):
         found = getattr(found, name, None)
     return found is definition
+
+
+def is_own_sentinel(obj: Any) -> bool:
+    """Reports whether obj is a sentinel that the script has created."""
+    return type(obj) in _state.SENTINELS and obj.__module__ == "__main__"
 
 
 def is_patch(obj: Any) -> bool:
@@ -108,6 +115,15 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         reduced = self._hints.reduce(obj) or super().reducer_override(obj)
         if issubclass(cls, type) and is_by_value(reduced):
             self._hints.guard_class(obj, reduced[2][0])
+        return reduced
+
+    def _dynamic_function_reduce(self, function: types.FunctionType) -> Any:
+        reduced = super()._dynamic_function_reduce(function)
+        if _lazy.LazyImport:
+            slots = reduced[2][1]
+            slots["_cloudpickle_submodules"] += _lazy.submodules_for(
+                function.__code__, slots["__globals__"]
+            )
         return reduced
 
 
@@ -181,7 +197,7 @@ class _HashPickler(BasePickler):
     def reducer_override(self, obj: Any) -> Any:
         if obj is tuple:
             return NotImplemented
-        if type(obj) is object:
+        if type(obj) is object or is_own_sentinel(obj):
             return tuple, (id(obj),)
         if self._script and (named := reduce_by_name(obj, self._script)):
             return named
@@ -223,6 +239,8 @@ def reduce_by_name(obj: Any, script: _script.Script) -> Any:
     """
     if issubclass(type(obj), DEFINITION_TYPES) and script.defines(obj):
         return _script.find, (obj.__qualname__,)
+    if is_own_sentinel(obj) and script.defines(obj):
+        return _script.find, (obj.__name__,)
     return None
 
 

@@ -1,6 +1,7 @@
 """Reading compiled code, and Python's cache of it."""
 
 import argparse
+import ast
 import dis
 import importlib.util
 import marshal
@@ -9,7 +10,9 @@ import py_compile
 import unittest
 from pathlib import Path
 from types import CodeType
+from unittest import mock
 
+from scagent import _bytecode
 from scagent._bytecode import HEADER, globals_in, imports_of
 
 from .support import Case
@@ -26,6 +29,26 @@ class NamesTest(unittest.TestCase):
             steps = dis.get_instructions(code)
             want = {s.argval for s in steps if s.opname.endswith("_GLOBAL")}
             self.assertEqual(globals_in(code), want)
+
+    def test_imports_are_those_that_dis_finds(self) -> None:
+        for module in argparse, ast, dis, os, mock, unittest:
+            source = Path(str(module.__file__)).read_bytes()
+            code = compile(source, "", "exec")
+            found = imports_of(code, "p")
+
+            _bytecode._own_imports.cache_clear()
+            with mock.patch.object(_bytecode, "NEWEST_KNOWN", (3, 0)):
+                self.assertEqual(found, imports_of(code, "p"))
+            self.assertTrue(found)
+
+    def test_unknown_python_is_read_with_dis(self) -> None:
+        source = "".join(f"x{n} = {n}.5\n" for n in range(300))
+        source += "global g\ng = 1\nimport a\nfrom .b import c"
+        code = compile(source, "", "exec")
+
+        with mock.patch.multiple(_bytecode, NEWEST_KNOWN=(3, 0), _decode=None):
+            self.assertEqual(imports_of(code, "p"), ["a", "p.b", "p.b.c"])
+            self.assertEqual(globals_in(code), {"g"})
 
     def test_imports_after_many_names_are_found(self) -> None:
         source = "".join(f"x{n} = {n}.5\n" for n in range(300))
