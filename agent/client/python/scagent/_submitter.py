@@ -47,13 +47,7 @@ class Submitter(concurrent.futures.Executor):
         self._about = about  # further fields for the message of each call
 
     def _with_hints(self, **hints: object) -> Submitter:
-        """Returns a copy that adds scheduling hints to its calls.
-
-        Returns self if the scagent binary doesn't support hints.
-        """
-        if not self._dispatcher.accepts_hints:
-            return self
-
+        """Returns a copy that adds scheduling hints to its calls."""
         hinted = copy.copy(self)
         hinted._about = {**self._about, **hints}
         return hinted
