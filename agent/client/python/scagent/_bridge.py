@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import shutil
 import subprocess
 from typing import IO, Any, cast
@@ -25,13 +26,34 @@ FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 # command-line flags, but a Python user knows only the keyword options.
 TERMS = {
     "-project-root: ": "project: ",
-    "name files with -in": "name files with inputs=",
     "individual files with -in": "individual files with inputs=",
-    "-project in place of -out": "project=True in place of outputs=",
-    "-project instead of -out": "project=True instead of outputs=",
+    "with {#} in the name": "with its argument in the name",
     "use -interpreter or -image": "use environment=, setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",
 }
+
+# How Python spells the flags that hints mention. Those of agents are left out.
+OPTIONS = {
+    "-in": "inputs=",
+    "-out": "outputs=",
+    "-project": "project=True",
+    "-project-root": "project=",
+    "-host-home": "host_home=True",
+    "-setup-in": "setup_inputs=",
+    **{f"-{n}": f"{n}=" for n in "env image interpreter need setup".split()},
+    **{f"-{n}": f"{n}=" for n in "retry slots timeout where".split()},
+}
+OTHER_FLAGS = """-always -cache-dir -checkpoint -discard -exclude -gitignore
+    -image-exclude -image-in -keep -links -mount -out-always -project-max
+    -relative -secret-env -setup-timeout""".split()
+
+# A hint, up to any command that it quotes, and a flag with its value.
+HINT = re.compile(r"hint: (?:(?!scagent |note: ).)*")
+FLAG = re.compile(
+    r"(?<= )(-[a-z-]+)"
+    r"(?: (?!-|(?:and|file|for|if|in|instead|need|or|to|when|with)(?!\S))"
+    r"('[^']*'|[^\s,;]+))?"
+)
 
 Message = dict[str, Any]
 
@@ -57,7 +79,18 @@ def find_program() -> str:
 def _reword(text: str) -> str:
     for term, replacement in TERMS.items():
         text = text.replace(term, replacement)
-    return split_hints(text)
+    text = HINT.sub(lambda h: FLAG.sub(_as_option, h[0]), split_hints(text))
+    return text.replace('"] flags=["', '", "')
+
+
+def _as_option(flag: re.Match[str]) -> str:
+    name, value = flag.groups()
+    values = [value.strip("'")] if value else []
+    if name in OTHER_FLAGS:
+        return f"flags={json.dumps([name, *values], ensure_ascii=False)}"
+    if name not in OPTIONS:
+        return flag[0]
+    return OPTIONS[name] + "".join(f'"{word}"' for word in values)
 
 
 class Bridge:

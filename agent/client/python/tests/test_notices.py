@@ -17,6 +17,33 @@ class HintsTest(unittest.TestCase):
             "the disk is full; a\nnote: it has 1 GB\nhint: free some space",
         )
 
+    def test_flags_become_options(self) -> None:
+        for hint, want in {
+            "name the results with -out": "name the results with outputs=",
+            "add -project-root ..": 'add project=".."',
+            "use -project instead of -out to apply removals": (
+                "use project=True instead of outputs= to apply removals"
+            ),
+            "add -env PATH, or -in 'a b'": 'add env="PATH", or inputs="a b"',
+            "add -exclude venv -discard venv": (
+                'add flags=["-exclude", "venv", "-discard", "venv"]'
+            ),
+            "list them with -in instead": "list them with inputs= instead",
+            "use -mount DIR:PATH": 'use flags=["-mount", "DIR:PATH"]',
+            "each file with {#} in the name": (
+                "each file with its argument in the name"
+            ),
+        }.items():
+            self.assertEqual(_reword(f"x; hint: {hint}"), f"x\nhint: {want}")
+
+    def test_commands_and_output_keep_their_flags(self) -> None:
+        for text in (
+            "setup failed: openssl rsa -in key",
+            "x\nhint: run: scagent fetch -always -out-dir DIR",
+            "x\nhint: start its agent with -resource gpu=4",
+        ):
+            self.assertEqual(_reword(text), text)
+
     def test_lines_of_a_warning(self) -> None:
         # A warning may quote an exception, whose lines are already split.
         for text in MESSAGE, _reword(MESSAGE):
