@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import contextlib
+import sys
 from collections.abc import Container
-from concurrent.futures import Future
+from concurrent.futures import Future, _base
 from typing import Any, Protocol
 
 from ._answers import outcome_of, outcomes_of, outcomes_of_chunk, settle
 from ._bridge import Message
 from ._chunk_loop import CHUNK_SECONDS
 from ._chunks import ChunkSizes
+from ._errors import BrokenPool, TaskError, is_loss
 from ._interrupts import is_from_user
 from ._pickling import Codec, Pickled, ResultInput
 from ._spool import Spool
 from ._sweep import GROUP_SECONDS, Slice, Sweep
+from ._unread import Readable, Unread
 
 MAX_GROUP_BYTES = 256 << 10
 
@@ -29,7 +32,7 @@ class Sender(Protocol):
         """Handles Ctrl-C during a wait for the futures in awaited."""
 
 
-class Call(Future[Any]):
+class Call(Future[Any], Readable):
     """The future of a call. Ctrl-C during result() stops running calls."""
 
     # is_awaited is set if another call takes this future as an argument.
@@ -41,9 +44,10 @@ class Call(Future[Any]):
     is_stopped = False
     has_written = False  # whether the call changed project files
 
-    def __init__(self, dispatcher: Sender) -> None:
+    def __init__(self, dispatcher: Sender, unread: Unread | None = None):
         super().__init__()
         self.dispatcher = dispatcher
+        self.unread = unread
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise TypeError(
@@ -56,6 +60,27 @@ class Call(Future[Any]):
             with contextlib.suppress(Exception):
                 self.stored = self.dispatcher.codec.pickle(result)
         super().set_result(result)
+
+    def set_exception(self, error: Any) -> None:
+        if is_loss(error) and not self.is_stopped:
+            # asyncio reports the unread exceptions of a future that it wraps.
+            callbacks = vars(self)["_done_callbacks"]
+            modules = [getattr(c, "__module__", None) for c in callbacks]
+            if "asyncio.futures" not in modules:
+                self.note_failure(error)
+        super().set_exception(error)
+
+    def cancel(self) -> bool:
+        self.give_up()
+        return super().cancel()
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        error = super().exception(timeout)
+
+        # concurrent.futures.wait looks at exceptions, but reports none.
+        if is_loss(error) and sys._getframe(1).f_globals is not vars(_base):
+            self.mark_read(error)
+        return error
 
     def is_among(self, futures: Container[object]) -> bool:
         return self in futures
@@ -84,6 +109,9 @@ class Call(Future[Any]):
         except KeyboardInterrupt as interrupt:
             if is_from_user(interrupt):
                 self.dispatcher.interrupt([self])
+            raise
+        except (BrokenPool, TaskError) as error:
+            self.mark_read(error)
             raise
 
 

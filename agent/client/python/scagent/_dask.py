@@ -67,7 +67,9 @@ def _view_of(pool: Cluster, lazy: bool) -> View:
     # the same hash seed.
     own = pool.submitter._about.get("env", {})
     env = {**own, "PYTHONHASHSEED": pool.hash_seed}
-    return View(pool.submitter, lazy, {"env": env})
+    view = View(pool.submitter, lazy, {"env": env})
+    view._unread = None  # Dask raises the first failure
+    return view
 
 
 def _tasks_of(graph: Any) -> dict[Any, Any]:

@@ -15,6 +15,7 @@ from typing import Any
 from ._bridge import Bridge, Message
 from ._calls import Call, Chunk, Group
 from ._errors import BrokenPool
+from ._exit_status import ExitCheck
 from ._interrupts import is_interactive
 from ._lanes import Lanes
 from ._log import Log
@@ -23,6 +24,7 @@ from ._pickling import Codec, Pickled
 from ._prints import Printer
 from ._spool import File, Spool
 from ._sweep import Encoded, Slice, Span, Sweep
+from ._unread import Unread
 from ._variables import Variables
 from ._window import Window
 from ._worker import MODULES, call_args
@@ -46,6 +48,7 @@ class Dispatcher:
         variables: Variables,
     ) -> None:
         self.broken: BrokenPool | None = None
+        self.unread = Unread()
         self._bridge = bridge
         self.accepts_hints = "accepts_hints" in bridge.ready
         self.spool = spool
@@ -88,6 +91,7 @@ class Dispatcher:
                 "Create a new one after the fork."
             )
         if self.broken:
+            self.unread.is_known_broken = True
             raise _copy(self.broken)
         if self._closing:
             raise RuntimeError("cannot schedule new futures after shutdown")
@@ -117,8 +121,8 @@ class Dispatcher:
         self._variables.warn_of_missing(self.codec.modules.names)
         return {}
 
-    def submit(self, pickled: Pickled) -> Call:
-        call = Call(self)
+    def submit(self, pickled: Pickled, unread: Unread | None) -> Call:
+        call = Call(self, unread)
         args = call_args(self.next_index(), pickled.segments)
         message = {**pickled.about, "args": args}
         with self._lock:
@@ -157,16 +161,15 @@ class Dispatcher:
                 self._variables.warn_of_missing(self.codec.modules.names)
 
     def expect(self, future: Future[Any]) -> None:
-        """Keeps the dispatcher running until the future is done.
+        """Keeps the dispatcher running until forget is called for the future.
 
         Use it for a future whose calls will be enqueued later.
         """
         with self._lock:
             self.check_open()
             self._expected.add(future)
-        future.add_done_callback(self._forget)
 
-    def _forget(self, future: Future[Any]) -> None:
+    def forget(self, future: Future[Any]) -> None:
         with self._lock:
             self._expected.discard(future)
             self._changed.notify()
@@ -492,5 +495,6 @@ def _disown_all() -> None:
         _live.pop().disown()
 
 
+ExitCheck()
 if sys.platform != "win32":
     os.register_at_fork(after_in_child=_disown_all)

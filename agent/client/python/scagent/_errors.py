@@ -26,3 +26,10 @@ class TaskError(RuntimeError):
 
 class RemoteTraceback(Exception):
     """A worker's traceback as text, set as its exception's __cause__."""
+
+
+def is_loss(error: object) -> bool:
+    """Reports whether scagent caused a failure that nobody asked for."""
+    if isinstance(error, TaskError) and not error.__cause__:  # not the call's
+        return error.reason not in ("cancelled", "timeout")
+    return isinstance(error, BrokenPool)

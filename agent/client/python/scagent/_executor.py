@@ -367,6 +367,7 @@ class Executor(Submitter):
         if isinstance(error, KeyboardInterrupt):
             self._dispatcher.stop()
         self.shutdown()
+        self._dispatcher.unread.end_block(error)
 
 
 def _sets_lock_of_tqdm(initializer: object) -> bool:

@@ -26,6 +26,7 @@ from ._dispatch import Dispatcher
 from ._errors import TaskError
 from ._pickling import Pickled, ResultInput
 from ._state import FILE_PREFIX
+from ._unread import Unread
 from ._worker import call_args
 
 HELD_LOST = "held_lost"
@@ -66,10 +67,18 @@ class Graph:
                 step()
         return future.result(timeout)
 
-    def submit(self, pickled: Pickled, lazy: bool) -> Future[Any]:
-        future = LazyCall(self.dispatcher) if lazy else Call(self.dispatcher)
-        node = Node(self, pickled, future)
+    def expect(self, future: Future[Any]) -> None:
+        """Delays shutdown until the future and its callbacks are done."""
         self.dispatcher.expect(future)
+        forget = self.dispatcher.forget
+        future.add_done_callback(functools.partial(self.later, forget))
+
+    def submit(
+        self, pickled: Pickled, lazy: bool, unread: Unread | None
+    ) -> Call:
+        future = (LazyCall if lazy else Call)(self.dispatcher, unread)
+        node = Node(self, pickled, future)
+        self.expect(future)
 
         if isinstance(future, LazyCall):
             future.node = node
@@ -135,7 +144,7 @@ class LazyCall(Call):
 
         fetching = Call(dispatcher)
         fetching.set_running_or_notify_cancel()
-        dispatcher.expect(fetching)
+        self.node.graph.expect(fetching)
 
         self.node.graph.later(self.node.fetch, fetching)
         return fetching
@@ -209,6 +218,7 @@ class Node:
                 "created it. Pass its result() instead."
             )
 
+        future.mark_read()  # this call inherits its failure
         if isinstance(future, LazyCall):
             return future.node
 

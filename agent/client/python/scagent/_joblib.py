@@ -150,6 +150,7 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         self.parallel = parallel
         executor = self._executor_for({**self._defaults, **options})
         self._view = View(executor, False, {"env": self._thread_limits()})
+        self._view._unread = None  # joblib raises the first failure
         return _count_jobs(n_jobs, lambda: executor)
 
     def _executor_for(self, options: dict[str, Any]) -> Executor:

@@ -11,10 +11,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from typing import Any
 
-from ._errors import TaskError
-
-# The program itself asked for these failures, so they cause no warning.
-INTENDED = "cancelled", "timeout"
+from ._errors import TaskError, is_loss
 
 # The pause between two lines of progress doubles, up to the maximum.
 PROGRESS_SECONDS = 5
@@ -65,7 +62,7 @@ class Notices:
 
         The program may never read the future, as with Optuna's callbacks.
         """
-        if self.reports_losses and error.reason not in INTENDED:
+        if self.reports_losses and is_loss(error):
             place = f" on {error.worker}" if error.worker else ""
             warn(f"a call failed{place}: {error}")
 

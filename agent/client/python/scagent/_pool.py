@@ -29,7 +29,6 @@ from ._pool_results import (
     Collector,
     IMapIterator,
 )
-from ._pool_unread import Unread, report_at_exit
 from ._repeats import freeze_repeated
 from ._sweep import Sweep
 from ._worker import run_chunk
@@ -95,8 +94,9 @@ class Pool:
         self._thread.start()
         weakref.finalize(self, self._events.put, None)
 
-        self._unread = Unread()
-        weakref.finalize(self, self._unread.report).atexit = False
+        self._executor._unread = None  # the collectors note the failures
+        self._unread = self._dispatcher.unread
+        weakref.finalize(self, self._unread.warn).atexit = False
 
         # The lock guards the fields below. Callbacks never run while it is
         # held.
@@ -390,7 +390,7 @@ class Pool:
         except KeyboardInterrupt:
             self._stop_calls()
             raise
-        self._unread.report()
+        self._unread.warn()
 
     def __enter__(self) -> Pool:
         self._check_running()
@@ -398,6 +398,7 @@ class Pool:
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
         self.terminate()
+        self._unread.end_block(error)
 
     def __reduce__(self) -> NoReturn:
         raise NotImplementedError(
@@ -450,7 +451,6 @@ def _terminate_all() -> None:
     """
     for pool in list(_live):
         pool.terminate()
-    report_at_exit()
 
 
 if sys.platform != "win32":

@@ -12,8 +12,8 @@ from typing import Any, Callable, Generic, NamedTuple, Optional, Protocol
 from typing import TypeVar, Union
 
 from ._errors import RemoteTraceback, TaskError
-from ._pool_unread import Unread
 from ._sweep import Raised, Span
+from ._unread import Readable, Unread
 from ._worker import _encode
 
 T = TypeVar("T")
@@ -43,7 +43,7 @@ class Outcome(NamedTuple):
     error: BaseException | None = None  # the first, if there were several
 
 
-class Collector:
+class Collector(Readable):
     """Collects the outcomes for one Pool method call, such as a map.
 
     It keeps the pool alive until the last call ends. The pool's result thread
@@ -53,8 +53,7 @@ class Collector:
 
     def __init__(self, owner: Owner, is_chunked: bool) -> None:
         self._is_chunked = is_chunked
-        self._unread = owner._unread
-        self._key = object()  # identifies this collector in _unread
+        self.unread = owner._unread
 
         # The condition guards the fields below. Callbacks never run while it
         # is held.
@@ -65,11 +64,8 @@ class Collector:
         self._is_complete = False
         self.is_stopped = False
 
-    def _store(self, position: int, outcome: Outcome) -> object:
-        """Saves an outcome, and returns the key for its error in _unread.
-
-        The lock is held during the call.
-        """
+    def _store(self, position: int, outcome: Outcome) -> None:
+        """Saves an outcome. The lock is held during the call."""
         raise NotImplementedError
 
     def _conclude(self) -> None:
@@ -95,15 +91,16 @@ class Collector:
 
         outcome = Outcome(values)
         if errors:
-            outcome = Outcome([], _as_standard(errors[0]))
+            errors[0] = _as_standard(errors[0])
+            outcome = Outcome([], errors[0])
 
         with self._changed:
             if self.is_stopped:
                 return
 
-            key = self._store(position, outcome)
-            if outcome.error is not None:
-                self._unread.add(self, key, outcome.error, len(errors))
+            self._store(position, outcome)
+            for error in errors:
+                self.note_failure(error)
 
             self._received += 1
             self._changed.notify_all()
@@ -186,9 +183,8 @@ class AsyncResult(Collector, Generic[T]):
         self._error: BaseException | None = None
         self._value: T
 
-    def _store(self, position: int, outcome: Outcome) -> object:
+    def _store(self, position: int, outcome: Outcome) -> None:
         self._outcomes[position] = outcome
-        return self._key
 
     def _conclude(self) -> None:
         values = []
@@ -200,7 +196,7 @@ class AsyncResult(Collector, Generic[T]):
 
         if self._error is not None:
             if self._error_callback is not None:
-                self._unread.discard(self._key)
+                self.mark_read(self._error)
             _run_callback(self._error_callback, self._error)
             return
 
@@ -216,6 +212,7 @@ class AsyncResult(Collector, Generic[T]):
         """Reports whether no call raised. Raises ValueError until ready."""
         if not self.ready():
             raise ValueError("The calls haven't finished yet.")
+        self.mark_read(self._error)
         return self._error is None
 
     def wait(self, timeout: float | None = None) -> None:
@@ -231,7 +228,7 @@ class AsyncResult(Collector, Generic[T]):
         if not self.ready():
             raise self._missing(timeout)
         if self._error is not None:
-            self._unread.discard(self._key)
+            self.mark_read(self._error)
             raise self._error
         return self._value
 
@@ -252,11 +249,10 @@ class IMapIterator(Collector, Generic[T]):
         self._position = 0  # the key of the outcome that next() reads
         self._has_failed_chunk = False
 
-    def _store(self, position: int, outcome: Outcome) -> object:
+    def _store(self, position: int, outcome: Outcome) -> None:
         outcome.values.reverse()  # next() pops them from the end
         key = position if self._is_ordered else self._received
         self._outcomes[key] = outcome
-        return self._key, key
 
     def _is_exhausted(self) -> bool:
         return self._has_failed_chunk or self._position == self._total
@@ -294,7 +290,7 @@ class IMapIterator(Collector, Generic[T]):
             self._position += 1
 
         if error is not None:
-            self._unread.discard((self._key, self._position - 1))
+            self.mark_read(error)
 
             # Later results would no longer line up with their items.
             self._has_failed_chunk = self._is_chunked

@@ -25,6 +25,7 @@ from ._pickling import Definition, is_stateless, name_of
 from ._repeats import Freezer, rows_of
 from ._rows import RowEncoder
 from ._sweep import MAX_SPAN_CALLS, Encoded, Span, Sweep
+from ._unread import Unread
 from ._worker import run_batch, run_chunk
 
 T = TypeVar("T")
@@ -43,6 +44,7 @@ class Submitter(concurrent.futures.Executor):
         self._graph = graph
         self._dispatcher = graph.dispatcher
         self._codec = graph.dispatcher.codec
+        self._unread: Unread | None = graph.dispatcher.unread
         self._lazy = lazy
         self._about = about  # further fields for the message of each call
 
@@ -76,7 +78,9 @@ class Submitter(concurrent.futures.Executor):
         return future
 
     def _submit_for_dask(self, fn: object, *args: Any) -> Any:
-        return self._submit(fn, args, {}, None)
+        future = self._submit(fn, args, {}, None)
+        future.mark_read()  # Dask raises the first failure
+        return future
 
     def _submit(
         self, fn: object, args: object, kwargs: object, sweep: Sweep | None
@@ -97,9 +101,9 @@ class Submitter(concurrent.futures.Executor):
             self._dispatcher.ask_for_scan()
 
         if self._lazy or pickled.futures:
-            return self._graph.submit(pickled, self._lazy)
+            return self._graph.submit(pickled, self._lazy, self._unread)
         if not sweep or pickled.files:
-            return self._dispatcher.submit(pickled)
+            return self._dispatcher.submit(pickled, self._unread)
 
         call = self._dispatcher.next_index(), *pickled.segments
         return self._dispatcher.submit_span(sweep, [call])
@@ -262,6 +266,7 @@ class Submitter(concurrent.futures.Executor):
             self._codec.settings.refresh()
 
             sweep = Sweep()
+            sweep.unread = self._unread
             sweep.spans.extend(self._submit_rows(sweep, fn, rows, is_passive))
             return sweep.results(deadline)
 

@@ -16,6 +16,8 @@ from collections.abc import Iterator
 from typing import Any, Callable, NamedTuple
 
 from ._chunks import ChunkSizes
+from ._errors import is_loss
+from ._unread import Readable
 
 # A group aims at this much work, so only calls under about 5 ms are grouped.
 GROUP_SECONDS = 0.01
@@ -33,7 +35,7 @@ class Raised(NamedTuple):
     error: Any
 
 
-class Sweep:
+class Sweep(Readable):
     """The state that all calls of one map share."""
 
     def __init__(self) -> None:
@@ -67,6 +69,7 @@ class Sweep:
                 else:
                     yield self._take_future(deadline)
         finally:
+            self.give_up()
             while self.spans:
                 self.spans.pop().cancel()
 
@@ -143,6 +146,10 @@ class Span:
 
     def end(self, start: int, outcomes: list[Any]) -> None:
         """Sets the outcomes from start on, skipping calls that have ended."""
+        last = outcomes[-1] if outcomes else None  # a loss ends its group
+        if type(last) is Raised and is_loss(last.error):
+            self.sweep.note_failure(last.error)
+
         with self.sweep.changed:
             if len(outcomes) == self._open == len(self.outcomes):
                 self.outcomes[:] = outcomes

@@ -75,8 +75,9 @@ class Groups(Case):
             def work(n):
                 with open(log, "a") as file: print(n, file=file)
                 if n == 777: os._exit(3)
-            with scagent.Executor(local=True, max_workers=1) as pool:
-                results = pool.map(work, range(2000))
+            pool = scagent.Executor(local=True, max_workers=1)
+            results = pool.map(work, range(2000))
+            pool.shutdown()
             assert sorted(map(int, open(log))) == list(range(2000))
             try:
                 for last, _ in enumerate(results): pass

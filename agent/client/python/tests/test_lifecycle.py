@@ -98,9 +98,10 @@ class EndTest(Case):
 
     def test_death_of_the_agent_fails_all_futures(self) -> None:
         self.check("""
-            with scagent.Executor(local=True) as pool:
-                futures = [pool.submit(time.sleep, 60) for _ in range(500)]
-                pool._dispatcher._bridge._process.kill()
+            pool = scagent.Executor(local=True)
+            futures = [pool.submit(time.sleep, 60) for _ in range(500)]
+            pool._dispatcher._bridge._process.kill()
+            pool.shutdown()
             errors = {type(future.exception(0)) for future in futures}
             assert errors == {scagent.BrokenPool}, errors
         """, losses=1)

@@ -307,12 +307,14 @@ class Log(Case):
 
 
 class Messages(Case):
-    def test_loss_is_logged_although_nobody_reads_the_future(self) -> None:
+    def test_only_a_loss_is_logged(self) -> None:
         output = self.output("""
-            with scagent.Executor(local=True) as pool:
-                pool.submit(os._exit, 3)
-                pool.submit(lambda: 1 / 0)
-                pool.options(timeout=0.1).submit(time.sleep, 60)
+            pool = scagent.Executor(local=True)
+            lost = pool.submit(os._exit, 3)
+            pool.submit(lambda: 1 / 0)
+            pool.options(timeout=0.1).submit(time.sleep, 60)
+            pool.shutdown()
+            lost.exception()
         """)
         self.assertEqual(output.count("warning: a call failed"), 1, output)
 
