@@ -131,8 +131,8 @@ type ready struct {
 	// Credentials lists the variables whose values the caller must not send unasked.
 	Credentials []string `json:"credentials,omitempty"`
 
-	HashSeed     string `json:"hash_seed,omitempty"`     // PYTHONHASHSEED for calls with hints
-	AcceptsHints bool   `json:"accepts_hints,omitempty"` // calls may set single_use and siblings
+	HashSeed string `json:"hash_seed,omitempty"` // PYTHONHASHSEED for calls with hints
+
 }
 
 // failure is the error of a call, or of the whole command.

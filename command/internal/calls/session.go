@@ -70,7 +70,6 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	first.Credentials = s.options.Credentials(s.sender.Env)
 	if s.options.resultsDir != "" {
 		first.HashSeed = opaque.HashSeed(run)
-		first.AcceptsHints = true
 	}
 	if listing := s.sender.Builder.Listing; listing != nil {
 		first.Emptied = listing.Emptied()

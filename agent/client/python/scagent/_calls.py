@@ -82,6 +82,18 @@ class Call(Future[Any], Readable):
             self.mark_read(error)
         return error
 
+    def _get_snapshot(self) -> tuple[bool, bool, Any, BaseException | None]:
+        """From Python 3.15 on, asyncio calls this in place of result()."""
+        if not self.done() or self.cancelled():
+            return self.done(), self.cancelled(), None, None
+        if (error := self.exception()) is not None:
+            return True, False, None, error
+
+        try:
+            return True, False, self.result(), None
+        except Exception as failure:
+            return True, False, None, failure
+
     def is_among(self, futures: Container[object]) -> bool:
         return self in futures
 

@@ -50,7 +50,6 @@ class Dispatcher:
         self.broken: BrokenPool | None = None
         self.unread = Unread()
         self._bridge = bridge
-        self.accepts_hints = "accepts_hints" in bridge.ready
         self.spool = spool
         self.codec = codec
         self._variables = variables

@@ -45,6 +45,7 @@ from ._versions import (
     Versions,
     is_by_value,
     is_importable,
+    is_own_sentinel,
     module_of,
     reduce_by_name,
 )
@@ -115,9 +116,9 @@ class Decoder:
 
     def decode(self, text: str) -> Any:
         data = binascii.a2b_base64(text)
-        # Only a pickle that calls _state.original needs ResultUnpickler, which
-        # is slower.
-        if b"original" not in data:
+        # Only a pickle that refers to _state.original or to the loaded script
+        # needs ResultUnpickler, which is slower.
+        if b"original" not in data and b"__mp_main__" not in data:
             return pickle.loads(data)
         return self._load(io.BytesIO(data), [])
 
@@ -341,6 +342,9 @@ class _Pickler(BasePickler):
         script = self._codec.script
         if script and (named := reduce_by_name(obj, script)):
             return named
+
+        if is_own_sentinel(obj):
+            return _state.sentinel, (self._token(obj), obj.__name__, repr(obj))
 
         if _memmaps.writes_to_file(obj):
             return _memmaps.reduce(obj)

@@ -52,8 +52,10 @@ class Script(NamedTuple):
     relative_logs: dict[str, str]
 
     def defines(self, definition: Any) -> bool:
-        """Reports whether top-level code defines this function or class."""
-        name = getattr(definition, "__qualname__", "")
+        """Reports whether top-level code defines this object."""
+        is_sentinel = type(definition) in _state.SENTINELS
+        attribute = "__name__" if is_sentinel else "__qualname__"
+        name = getattr(definition, attribute, "")
         first = name.partition(".")[0]
         if first not in self.names and first not in self.definitions:
             return False

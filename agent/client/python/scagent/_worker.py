@@ -439,6 +439,8 @@ def _portable(obj: object) -> _state.Portable:
 
     if isinstance(obj, type):
         return obj.__module__, obj.__qualname__, pickled
+    if isinstance(obj, _state.SENTINELS):
+        return obj.__module__, obj.__name__, b""
     return "", "", pickled
 
 
