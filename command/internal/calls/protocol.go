@@ -132,7 +132,6 @@ type ready struct {
 	Credentials []string `json:"credentials,omitempty"`
 
 	HashSeed string `json:"hash_seed,omitempty"` // PYTHONHASHSEED for calls with hints
-
 }
 
 // failure is the error of a call, or of the whole command.

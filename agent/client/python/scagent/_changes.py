@@ -342,8 +342,8 @@ class _Reader:
                 skipped = skipped_by(node, self._analysis.variables)
 
             for child in reversed(children):
-                is_skipped = child in skipped
-                pending.append((child, Reach.DOUBTFUL if is_skipped else reach))
+                own_reach = Reach.DOUBTFUL if child in skipped else reach
+                pending.append((child, own_reach))
 
     def _read_node(self, node: ast.AST) -> Iterable[ast.AST]:
         """Notes a node's own effects, and returns the children to read."""

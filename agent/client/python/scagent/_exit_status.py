@@ -41,7 +41,7 @@ class ExitCheck:
 
         # Python exits with 120 if it can't flush stderr. Unlike os._exit, that
         # still closes the files that the script has left open.
-        sys.stderr = types.SimpleNamespace(write=sys.stderr.write)
+        setattr(sys, "stderr", types.SimpleNamespace(write=sys.stderr.write))
 
 
 def _finish_in_child() -> None:

@@ -57,7 +57,7 @@ def _uses(code: types.CodeType, name: str) -> bool:
     return name in code.co_names or any(_uses(c, name) for c in nested)
 
 
-def _reduce(placeholder: Any) -> tuple[Any, ...]:
+def _reduce(placeholder: Any) -> Any:
     # A placeholder has no attributes. Its repr is <lazy_import 'a.b'>, and
     # for a member, it refers to the placeholder of the module.
     name = repr(placeholder).split("'")[1]

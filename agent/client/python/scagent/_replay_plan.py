@@ -29,7 +29,7 @@ from typing import Any
 
 from . import _replay
 from ._assignments import assignments_of, call_for, has_happened, is_sendable
-from ._changes import OF_PROCESS, Analysis, Change, Effects, Kind
+from ._changes import OF_PROCESS, Analysis, Change, Effects, Kind, Reach
 from ._pickling import Codec
 from ._program import running_frames
 from ._progress import statements_before
@@ -133,12 +133,13 @@ class Plan:
         self._learn_aliases(scope)
 
         for node in body:
-            if is_guard(node) or not is_guarded or line <= node.end_lineno:
+            has_ended = (node.end_lineno or 0) < line
+            if is_guard(node) or not is_guarded or not has_ended:
                 self._add_block([node], line, scope)
             elif not self._codec.script:  # import_main runs it
                 self._add_statement(node)
 
-    def _add_block(self, body: list[ast.stmt], line: int, scope: Scope) -> None:
+    def _add_block(self, body: list[Any], line: int, scope: Scope) -> None:
         """Adds the steps for code that workers must not run again."""
         self._learn_aliases(scope)
         for node in statements_before(body, line):
@@ -195,6 +196,8 @@ class Plan:
 
         effects = self._analysis.of_statement(node, scope)
         self._touched |= effects.touched
+        if Place("random", ("seed",)) in effects.touched:
+            self._reconsider_seed(effects, label)
         if not effects.changes:
             return
 
@@ -207,6 +210,33 @@ class Plan:
             node, effects, step
         ):
             self._repeated |= effects.touched
+
+    def _reconsider_seed(self, effects: Effects, label: str) -> None:
+        """Drops a seed of the module random, unless it is used by name.
+
+        fork reseeds that module, so programs rely on distinct numbers.
+        """
+        places = self._script.scope.places.values()
+        if any(place.module == "random" and place.path for place in places):
+            return
+
+        seed = Change(Place("random"), Kind.SEEDED, Reach.CERTAIN)
+        effects.changes = [c for c in effects.changes if c != seed]
+
+        own = map(self._analysis.source, ["__main__", *self._earlier])
+        called = {
+            place.path
+            for source in own
+            for function in source.functions.values()
+            for place in map(source.scope.exact_place, ast.walk(function))
+            if place and place.module == "random" and place.path
+        }
+        if called and called.isdisjoint([("seed",), ("Random",)]):
+            self._codec.notices.once(
+                "seed",
+                f"calls don't get the seed from {label}, so that each process "
+                "draws its own numbers; hint: call random.seed in each call",
+            )
 
     def _step_for(
         self, label: str, changes: list[Change], is_required: bool

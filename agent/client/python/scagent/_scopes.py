@@ -8,7 +8,9 @@ from __future__ import annotations
 import ast
 import builtins
 import contextlib
+import functools
 import importlib.util
+import inspect
 import sys
 import types
 from collections.abc import Iterator
@@ -70,18 +72,26 @@ def blocks_of(node: ast.AST) -> list[list[Any]]:
 
 
 def value_at(place: Place) -> Any:
-    """Returns the object at a place, or MISSING. It imports nothing."""
-    value = sys.modules.get(place.module, MISSING)
-    for name in place.path:
-        value = _attribute(value, name)
-    return value
+    """Returns the object at a place, or MISSING."""
+    with contextlib.suppress(Exception):
+        module = sys.modules[place.module]
+        return functools.reduce(getattr, place.path, module)
+    return MISSING
+
+
+def _peek(place: Place) -> Any:
+    module = sys.modules.get(place.module, MISSING)
+    return functools.reduce(_attribute, place.path, module)
 
 
 def _attribute(value: object, name: str) -> Any:
-    if value is not MISSING:
-        with contextlib.suppress(Exception):
-            return getattr(value, name)
-    return MISSING
+    """Like getattr, but it runs no property and resolves no lazy import."""
+    found = inspect.getattr_static(value, name, MISSING)
+    if is_a(found, types.FunctionType, classmethod, staticmethod):
+        return getattr(value, name, MISSING)
+
+    is_computed = hasattr(type(found), "__get__") and not callable(found)
+    return MISSING if is_computed else found
 
 
 def is_a(value: object, *classes: type) -> bool:
@@ -99,7 +109,7 @@ def _place_of_module(value: object) -> Place | None:
 
 def _member(place: Place, name: str) -> Place:
     member = Place(place.module, (*place.path, name))
-    return _place_of_module(value_at(member)) or member
+    return _place_of_module(_peek(member)) or member
 
 
 class Scope:

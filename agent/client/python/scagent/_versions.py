@@ -103,7 +103,7 @@ class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return cls, (obj.func,), {"attrname": obj.attrname}
 
         # cloudpickle doesn't know a module with a class of its own, as mpmath.
-        if issubclass(cls, types.ModuleType) and cls is not types.ModuleType:
+        if types.ModuleType in cls.__mro__[1:]:
             if sys.modules.get(obj.__name__) is obj:
                 return importlib.import_module, (obj.__name__,)
 

@@ -426,7 +426,7 @@ class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
 
 
 @functools.cache
-def _portable(obj: object) -> _state.Portable:
+def _portable(obj: Any) -> _state.Portable:
     """Returns a class's or sentinel's name and pickle, for a detached job.
 
     A process other than the caller can't resolve its token, and needs these.

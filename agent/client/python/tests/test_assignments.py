@@ -92,6 +92,17 @@ class AssignmentsTest(ProgramCase):
         """)
         self.assertEqual(output.split(), ["1", "2", "4", "5"])
 
+    def test_reading_the_script_runs_no_property(self) -> None:
+        output = self.run_script("""
+            class Model:
+                @property
+                def weights(self): print("loaded"); return []
+            model = Model()
+            def unused(): model.weights.sort()
+            show(int)
+        """)
+        self.assertEqual(output, "0\n")
+
     def test_import_main_gets_assignments_under_the_guard(self) -> None:
         output = self.run_script("""
             config.SCALE += 1
@@ -163,6 +174,16 @@ class AssignmentsTest(ProgramCase):
         typed = typed.replace("\nfrom ", "\n\nfrom ")
         typed = typed.replace("\nwith ", "\n\nwith ")
         self.assertIn("distinct 6", self.python("-i", "-", typed=typed))
+
+    def test_seed_of_the_module_random_is_dropped_aloud(self) -> None:
+        output = self.run_script("""
+            import random
+            random.seed(1)
+            def draw(): return random.random() == FIRST
+            FIRST = __import__("random").Random(1).random()
+            if __name__ == "__main__": show(draw)
+        """)
+        self.assertRegex(output, "(?s)warning: .*the seed.*\nFalse\n$")
 
     def test_call_changes_the_object_of_the_library(self) -> None:
         output = self.run_script("""
