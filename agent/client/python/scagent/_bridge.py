@@ -29,6 +29,9 @@ TERMS = {
     "individual files with -in": "individual files with inputs=",
     "with {#} in the name": "with its argument in the name",
     "use -interpreter or -image": "use environment=, setup= or image=",
+    "-join a pool that has workers, or add -local": (
+        "join= a pool that has workers, or pass local=True"
+    ),
     "only a worker token": "only a worker token (see allow_token_workers=)",
 }
 

@@ -69,7 +69,7 @@ LEVEL_TABLES = "_levelToName", "_nameToLevel"
 
 MUTATOR = re.compile(
     r"append(left)?|extend|insert|update|add|remove|pop(item)?|clear"
-    r"|setdefault|discard|sort|reverse"
+    r"|setdefault|discard|sort|reverse|fill_?"
 )
 
 # A library's function with such a name changes the library itself.
@@ -118,7 +118,8 @@ class Effects:
     Attributes:
         touched: the places that it assigns, or calls only for an effect,
             even if no change was found there.
-        flags: the places in which a function notes that it has done its work.
+        lazy: the places that a function fills on its first use, or in which
+            it notes that it has done so.
         uses_files: it calls a function whose name suggests I/O.
         changes_copy: one of the script's functions changes an object from
             `from module import name`, of which workers give it a copy.
@@ -126,7 +127,7 @@ class Effects:
 
     changes: list[Change] = dataclasses.field(default_factory=list)
     touched: set[Place] = dataclasses.field(default_factory=set)
-    flags: set[Place] = dataclasses.field(default_factory=set)
+    lazy: set[Place] = dataclasses.field(default_factory=set)
     uses_files: bool = False
     changes_copy: bool = False
 
@@ -138,7 +139,7 @@ class Effects:
             )
 
         self.touched |= other.touched
-        self.flags |= other.flags
+        self.lazy |= other.lazy
         self.uses_files |= other.uses_files
         self.changes_copy |= other.changes_copy
 
@@ -222,10 +223,12 @@ class Analysis:
         variables: those of the script and of its running functions.
     """
 
-    def __init__(self, is_own: Callable[[str], bool]) -> None:
-        self.variables: dict[str, Any] = {}
+    def __init__(
+        self, is_own: Callable[[str], bool], script: dict[str, Any]
+    ) -> None:
+        self.variables = dict(script)
         self._is_own = is_own
-        self._sources: dict[str, Source] = {}
+        self._sources = {"__main__": Source(script)}
         self._followed: dict[object, Effects] = {}
 
     def is_own(self, module: str) -> bool:
@@ -266,6 +269,24 @@ class Analysis:
                 reader.read(inner, Reach.DOUBTFUL)
         return reader.effects
 
+    def names_guarding(self, place: Place) -> set[str]:
+        """Returns the names whose test decides whether a place is filled."""
+        names = set()
+        for module in filter(self.is_own, [place.module, "__main__"]):
+            source = self.source(module)
+            for function in source.functions.values():
+                scope = source.scope.for_function(None)
+                if place not in _touched_by(function, self, scope):
+                    continue
+
+                for node in ast.walk(function):
+                    if isinstance(node, ast.If) and (
+                        isinstance(node.body[0], ast.Return)
+                        or place in _touched_by(node, self, scope)
+                    ):
+                        names |= set(map(name_of, ast.walk(node.test)))
+        return names
+
     def of_function(
         self, function: Any, bound: dict[str, Place], is_used: bool, depth: int
     ) -> Effects:
@@ -303,7 +324,8 @@ class Analysis:
         tested = _tested_names(node)
         checked = {p for p, _, _ in effects.changes if {*p.path[-1:]} & tested}
         if any(isinstance(inner, ast.Call) for inner in ast.walk(node)):
-            effects.flags |= {p for p in checked if value_at(p) is True}
+            given = _assigned_from_parameters(node)
+            effects.lazy |= {p for p in checked if p.path[-1] not in given}
 
         # A getter that fills a cache does so on workers too.
         if is_used:
@@ -550,6 +572,12 @@ class _Reader:
         self.effects.add(found, self._reach)
 
 
+def _touched_by(node: ast.AST, analysis: Analysis, scope: Scope) -> set[Place]:
+    reader = _Reader(analysis, scope, depth=1)
+    reader.read(node, Reach.DOUBTFUL)
+    return reader.effects.touched
+
+
 def _function_of(callee: Any) -> Any:
     """Returns the Python function that calling callee runs, or None."""
     if is_a(callee, type):
@@ -576,3 +604,12 @@ def _definition_of(code: types.CodeType) -> ast.AST | None:
 def _tested_names(function: ast.AST) -> set[str]:
     tests = (n.test for n in ast.walk(function) if isinstance(n, ast.If))
     return {name_of(node) for test in tests for node in ast.walk(test)}
+
+
+def _assigned_from_parameters(function: Any) -> set[str]:
+    parameters = {n.arg for n in ast.walk(function) if isinstance(n, ast.arg)}
+    return {
+        name_of(node.targets[0])
+        for node in ast.walk(function)
+        if isinstance(node, ast.Assign) and name_of(node.value) in parameters
+    }

@@ -33,7 +33,7 @@ from ._options import (
 )
 from ._outside import OutsidePaths
 from ._pickling import Codec
-from ._program import command_line, script_file
+from ._program import command_line, running_script
 from ._project import Choice, Project, project_of
 from ._repeats import freeze_repeated
 from ._script import check_guard
@@ -204,12 +204,12 @@ class Executor(Submitter):
 
             steps: list[object] = []
             files: set[File] = set()
-            if script_file() and not self._is_like_loky:
+            if (script := running_script()) and not self._is_like_loky:
                 from ._replay_plan import Plan  # slow to import
 
                 # With local=True, calls inherit the credentials anyway.
-                names = [] if local else bridge.ready.get("credentials", [])
-                plan = Plan(codec, initializer, names, given)
+                names = None if local else bridge.ready.get("credentials", [])
+                plan = Plan(codec, script, initializer, names, given)
                 steps.extend(plan.steps)
                 files.update(plan.files)
 

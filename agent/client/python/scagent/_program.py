@@ -22,16 +22,21 @@ def command_line() -> list[str] | None:
 
 def script_file() -> str | None:
     """Returns the source file of __main__, if that is the running script."""
-    main = vars(sys.modules["__main__"])
-    file = main.get("__file__") or ""
+    variables = running_script()
+    if variables is not vars(sys.modules["__main__"]):
+        return None
+    return str(variables["__file__"])
 
+
+def running_script() -> dict[str, Any] | None:
+    """Returns the globals of the running script, if its source exists."""
     # A profiler may run the script in a namespace that isn't any module's.
     running = (n for n in _namespaces() if n.get("__name__") == "__main__")
-    if not _is_script() or next(running, main) is not main:
-        return None
+    variables = next(running, vars(sys.modules["__main__"]))
 
+    file = variables.get("__file__") or ""
     has_source = os.path.isfile(file) and not file.endswith(".pyc")
-    return file if has_source else None
+    return variables if has_source and _is_script() else None
 
 
 def _is_script() -> bool:

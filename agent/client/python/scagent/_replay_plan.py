@@ -48,7 +48,7 @@ from ._scopes import (
 from ._settings import LIBRARIES
 from ._sink import Overflow, Sink
 from ._spool import File
-from ._variables import withheld_values
+from ._variables import check_name, withheld_values
 from ._versions import DEFINITION_TYPES, BasePickler, globals_of, is_importable
 
 UNSHARED = *PLAIN, tuple, frozenset, types.ModuleType
@@ -60,9 +60,9 @@ MAX_CHEAP_BYTES = 1 << 20
 class Plan:
     """The steps for an executor's processes, and the files that they need.
 
-    It needs a running script, and also fills codec.shared. No step contains a
-    value of the variables in credentials, unless the -env values in given send
-    it anyway.
+    It also fills codec.shared. No step contains a value of the variables in
+    credentials, unless the -env values in given send it anyway. credentials is
+    None if calls stay on this host.
 
     With a project, the steps for the code above a guard are required. Any
     other step that can't be taken causes a warning.
@@ -71,17 +71,19 @@ class Plan:
     def __init__(
         self,
         codec: Codec,
+        script: dict[str, Any],
         initializer: object,
-        credentials: list[str],
+        credentials: list[str] | None,
         given: list[str],
     ) -> None:
         self.steps: list[Step] = []
         self.files: set[File] = set()
 
         self._codec = codec
-        self._credentials = credentials, given
+        self._credentials = credentials
+        self._given = given
         self._initializer = initializer or object()
-        self._analysis = Analysis(codec.modules.is_own)
+        self._analysis = Analysis(codec.modules.is_own, script)
         self._script = self._analysis.source("__main__")
         self._visited = {"__main__"}
         self._earlier: list[str] = []  # the user's modules, as imported so far
@@ -89,12 +91,15 @@ class Plan:
         self._handled: set[Place] = set()  # whose value needs no further step
         self._repeated: set[Place] = set()
         self._touched: set[Place] = set()
+        self._left_out: list[Place] = []
 
         self._add_running_code()
 
         # The script may also have run a function that no statement names.
         rest = self._analysis.of_script()
         self._add_assignments(rest, Step("the script", ()))
+        for place in self._left_out:
+            self._leave_loading_to_workers(place)
 
         for place in self._touched - self._repeated:
             codec.shared.copy_all(place.package)
@@ -105,9 +110,9 @@ class Plan:
         frames = [
             frame
             for frame in running_frames()
-            if self._analysis.is_own(str(frame.f_globals.get("__name__")))
+            if frame.f_globals is self._script.scope.variables
+            or self._is_own(str(frame.f_globals.get("__name__")))
         ]
-        self._analysis.variables.update(self._script.scope.variables)
         for frame in reversed(frames):
             self._analysis.variables.update(frame.f_locals)
 
@@ -322,6 +327,9 @@ class Plan:
         if self._is_own(module):
             return not self._analysis.of_module(module).uses_files
 
+        if not self._codec.modules.project:  # it may take seconds
+            return False
+
         file = str(getattr(sys.modules[module], "__file__", ""))
         is_installed = "site-packages" in file or "dist-packages" in file
         return is_installed and module not in LIBRARIES
@@ -370,7 +378,7 @@ class Plan:
             if has_happened(change, self._analysis)
         ]
         if not step.is_required:
-            self._add_optional_values(changes, effects.flags, step)
+            self._add_optional_values(changes, effects.lazy, step)
             return True
 
         try:
@@ -395,17 +403,17 @@ class Plan:
             if has_happened(assignment, self._analysis)
         ]
         self._import_readers(changes, step)
-        self._add_optional_values(changes, effects.flags, step)
+        self._add_optional_values(changes, effects.lazy, step)
 
     def _add_optional_values(
-        self, changes: list[Change], flags: set[Place], step: Step
+        self, changes: list[Change], lazy: set[Place], step: Step
     ) -> None:
         """Sends each value that is small, and warns about the others."""
-        # A flag would keep workers from doing the work for themselves.
-        self._handled |= flags
+        # Workers create their own connection, token or generator.
+        self._handled |= lazy
 
         for change in changes:
-            if change.place in flags:
+            if change.place in lazy:
                 continue
 
             is_covered = self._is_covered([change])
@@ -415,6 +423,8 @@ class Plan:
 
             try:
                 call = call_for(change)
+                if self._credentials is not None:
+                    check_name(str(change.place), call[-1])
                 _check_cheap(call[-1])
                 ready = self._sending(change, call, ready)
             except Overflow:
@@ -425,8 +435,20 @@ class Plan:
             self.steps.append(ready)
             self._values.append(ready)
             self._handled.add(change.place)
-            if not ready.problem:
+            if ready.problem:
+                self._left_out.append(change.place)
+            else:
                 self._repeated.add(change.place)
+
+    def _leave_loading_to_workers(self, place: Place) -> None:
+        """Leaves out the flags which say that a missing value is loaded."""
+        owner = Place(place.module, place.path[:-1])
+        flags = {f"{owner}.{n}" for n in self._analysis.names_guarding(place)}
+
+        for number, step in enumerate(self.steps):
+            if step.subject in flags and not step.problem:
+                problem = f"it may mean that {place} is loaded"
+                self.steps[number] = step._replace(problem=problem)
 
     def _sending(
         self, change: Change, call: tuple[Any, ...], step: Step
@@ -495,7 +517,8 @@ class Plan:
 
     def _with_call(self, step: Step, *call: object) -> Step:
         pickled = self._codec.pickle_setting(call)
-        withheld = withheld_values(*self._credentials, not step.is_required)
+        names = self._credentials or []
+        withheld = withheld_values(names, self._given, not step.is_required)
         for name, value in withheld.items():
             if pickled.contains(value):
                 return step._replace(

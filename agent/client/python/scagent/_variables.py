@@ -39,6 +39,11 @@ CACHE_OF_LIBRARY = re.compile(
     r"_(\w+_)?(CACHE|CACHE_DIR|CACHE_PATH|EXTENSIONS_DIR)|MPLCONFIGDIR"
 )
 
+OF_CREDENTIAL = re.compile(
+    r"[._](pass(word|wd|phrase)?|pw|secret|token|(api|secret|access)_?key)$",
+    re.IGNORECASE,
+)
+
 # A shorter value may occur in ordinary data by chance.
 MIN_SEARCHED_LENGTH = 6
 
@@ -146,12 +151,26 @@ def withheld_values(
     copied = names_set_by(word for word in given if "=" not in word)
     literals = {word.partition("=")[2] for word in given}
     return {
-        name: os.fsencode(value)
+        name: os.fsencode(_password_in(value))
         for name, value in variables.items()
         if name in names or FORMER + name in names
         if name not in copied and value not in literals
         if len(value) >= MIN_SEARCHED_LENGTH
     }
+
+
+def _password_in(value: str) -> str:
+    """Returns the password if value is a URL with one, or else value."""
+    found = re.search(rf"://[^/:@]*:([^/@]{{{MIN_SEARCHED_LENGTH},}})@", value)
+    return found[1] if found else value
+
+
+def check_name(name: str, value: object) -> None:
+    """Raises ValueError for a text in an attribute such as api_key."""
+    if isinstance(value, str) and OF_CREDENTIAL.search(name):
+        # A tokenizer has values such as "<unknown>".
+        if len(value) >= MIN_SEARCHED_LENGTH and value[0] not in "<[":
+            raise ValueError("its name looks like that of a credential")
 
 
 def _may_travel(name: str, value: str) -> bool:

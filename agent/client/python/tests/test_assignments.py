@@ -8,7 +8,7 @@ CONFIG = """
     import os
     HOST = "worker" if "SCAGENT_NODE" in os.environ else "caller"
     SCALE = 1
-    MODEL = None
+    MODEL = DATA = None
     is_ready = False
 
     def connect():
@@ -17,6 +17,18 @@ CONFIG = """
             os.environ["_CONNECTED"] = "yes"
             is_ready = True
         return os.environ.get("_CONNECTED")
+
+    _pid = None
+    def pid():
+        global _pid
+        if _pid is None: _pid = os.getpid()
+        return _pid
+
+    has_model = False
+    def size():
+        global MODEL
+        if not has_model: MODEL = bytes(2 << 20)
+        return len(MODEL) >> 20
 
     def run(pool, scale):
         global SCALE
@@ -114,9 +126,9 @@ class AssignmentsTest(ProgramCase):
 
     def test_initializer_wins_and_needs_no_warning(self) -> None:
         output = self.run_script("""
-            def start(): config.SCALE = config.MODEL = 3
-            config.SCALE, config.MODEL = 2, threading.Lock()
-            show(lambda: (config.SCALE, config.MODEL), initializer=start)
+            def start(): config.SCALE = config.DATA = 3
+            config.SCALE, config.DATA = 2, threading.Lock()
+            show(lambda: (config.SCALE, config.DATA), initializer=start)
         """)
         self.assertEqual(output, "(3, 3)\n")
 
@@ -127,6 +139,31 @@ class AssignmentsTest(ProgramCase):
             show(config.connect)
         """)
         self.assertEqual(output, "yes\n")
+
+    def test_lazily_created_value_stays_that_of_the_worker(self) -> None:
+        output = self.run_script("""
+            config.pid()
+            config.MODEL = bytes(2 << 20)
+            config.has_model = True
+            show(lambda: (config.pid() == os.getpid(), config.size()))
+        """)
+        self.assertRegex(output, r"(?s)config.has_model.*\(True, 2\)")
+
+    def test_profiler_changes_nothing(self) -> None:
+        self.run_script("config.SCALE = 7; show(config.scaled)")
+        output = self.python("-m", "cProfile", "-o", "profile", "run.py")
+        self.assertEqual(output, "7\n")
+
+    def test_credential_is_found_by_name_or_in_a_url(self) -> None:
+        self.agent("n1")
+        self.env["DATABASE_URL"] = "db://ann:hunter-2@db"
+        output = self.run_script("""
+            config.SCALE = os.environ["DATABASE_URL"][9:17]
+            config.API_KEY = "from-a-file"
+            look = lambda: (config.SCALE, hasattr(config, "API_KEY"))
+            show(look, local=False, env=[])
+        """)
+        self.assertRegex(output, "(?s)DATABASE_URL.*config.API_KEY.*1, False")
 
     def test_value_that_cannot_be_sent_is_left_out(self) -> None:
         self.agent("n1")
@@ -139,11 +176,11 @@ class AssignmentsTest(ProgramCase):
         }.items():
             with self.subTest(value):
                 output = self.run_script(f"""
-                    config.SCALE, config.MODEL = 2, {value}
-                    look = lambda: (config.SCALE, config.MODEL)
+                    config.SCALE, config.DATA = 2, {value}
+                    look = lambda: (config.SCALE, config.DATA)
                     show(look, local=False, env=[])
                 """)
-                self.assertRegex(output, "warning: .*line 9.*config.MODEL")
+                self.assertRegex(output, "warning: .*line 9.*config.DATA")
                 self.assertIn(cause, output)
                 self.assertIn("(2, None)\n", output)
 
