@@ -75,6 +75,8 @@ type Agent struct {
 
 	siblings       *siblings        // the other copies of this program on the host; may be nil
 	claims         *replicas.Claims // the keys that this agent is claiming among its replicas
+	schedules      *replicas.Book   // nil unless the agent stores the jobs of a program
+	scheduleNews   wake.Signal      // signals that replicas may need to hear of a schedule
 	siblingsOfHost *siblings        // the same as siblings, but in a caretaker, host.siblings
 	services       *state.Services  // set only if the agent picks its state directory by Config.Program
 	heir           portHeir
@@ -147,6 +149,8 @@ func New(cfg Config) (*Agent, error) {
 		copies:     copies{known: map[netip.AddrPort]bool{}},
 		neighbours: neighbours{changed: wake.New()},
 		rotation:   rotation.Rotation{Announced: wake.New()},
+
+		scheduleNews: wake.New(),
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 

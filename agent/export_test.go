@@ -41,6 +41,16 @@ func init() {
 	}
 }
 
+// A Config.Network with the method Now is the clock of an agent's schedules.
+func init() {
+	wallClock = func(c *Config) func() time.Time {
+		if host, ok := c.Network.(interface{ Now() time.Time }); ok {
+			return host.Now
+		}
+		return time.Now
+	}
+}
+
 // BlobStats returns the statistics of the blob store.
 func (a *Agent) BlobStats() blob.Stats { return a.contents.Blobs.Stats() }
 

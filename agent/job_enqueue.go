@@ -202,13 +202,14 @@ const scheduleKeyPrefix = "every/"
 // running.
 //
 // The schedule is stored like a job of tasks.Func.Enqueue, and continues until it is cancelled, for
-// example with `scagent cancel`. Call Every each time the program starts. An existing schedule with
-// the same name is kept if its definition is unchanged, and is replaced otherwise.
+// example with Jobs.RemoveSchedule. Call Every each time the program starts. An existing schedule
+// with the same name keeps its times and any hold if its definition is unchanged, and is replaced
+// otherwise.
 //
 // With keepers, the whole pool has one schedule for each name, no matter which programs call Every.
-// An identical schedule that an earlier call has left on this host ends. Without keepers, each host
-// stores its own schedule, but among replicas with equal definitions, only one makes each call (see
-// Config.Program).
+// It replaces those that earlier calls have left on other hosts. Without keepers, the replicas of a
+// program share one schedule for each name and function (see Config.Program), though its ID differs
+// on each. If o.Target names a single host, that host has a schedule of its own.
 //
 // The error wraps tasks.ErrBadOptions if name or schedule is empty, if o.Key is set, or if the name
 // is in use for a different function of a different Config.Program. Nothing is changed then.
@@ -248,39 +249,56 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	}
 
 	req.Options.Program = a.cfg.Program
-	id, err := a.ensureSchedule(ctx, name, req)
-	if err != nil {
-		return id, err
+	if _, err := a.syncSchedules(ctx, nil); err != nil {
+		return tasks.ID{}, err
 	}
 
+	s, err := a.ensureSchedule(ctx, name, req)
+	if err != nil {
+		return s.Run, err
+	}
+	return s.Run, a.replaceLocalSchedule(ctx, &req.Options, s)
+}
+
+// replaceLocalSchedule ends this host's schedule with the key in o, if kept is the keepers' one. A
+// new schedule there takes over the hold of an equal local one.
+func (a *Agent) replaceLocalSchedule(ctx context.Context, o *api.OptionsSpec, kept api.Submitted) error {
 	for _, owner := range a.siblings.agentsOr(a) {
+		local, _ := owner.master.JobWithKey(o.Key)
+		isMoving := !kept.Duplicate && local.ID != kept.Run && local.Schedule == o.Name
+		if isMoving && local.IsHeld {
+			if err := a.Change(ctx, kept.Run, tasks.Change{Hold: new(true)}); err != nil {
+				return err
+			}
+		}
+
 		a.endTwin(ctx, owner, o.Key)
 	}
-	return id, nil
+	return nil
 }
 
 // ensureSchedule submits a schedule. If one with the same key exists, it is kept if its job name,
 // which includes the digest, is the same. Otherwise it is replaced.
-func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitRequest) (tasks.ID, error) {
+func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitRequest) (api.Submitted, error) {
 	for {
 		s, err := a.submitDetached(ctx, req)
 		if err != nil || !s.Duplicate {
-			return s.Run, err
+			return s, err
 		}
 
 		old, err := a.describeHolder(ctx, s.Run)
 		if err != nil || old.Name == req.Options.Name {
-			return s.Run, err
+			return s, err
 		}
 		if err := a.checkReplaceable(&old, name, req.Task.Task()); err != nil {
-			return tasks.ID{}, err
+			return api.Submitted{}, err
 		}
 
 		if _, err := a.cancelWith(ctx, s.Run, tasks.StopCancel); err != nil {
-			return tasks.ID{}, err
+			return api.Submitted{}, err
 		}
 		if _, err := a.firstResult(ctx, s.Run); err != nil { // wait for it to end, which frees its key
-			return tasks.ID{}, err
+			return api.Submitted{}, err
 		}
 	}
 }

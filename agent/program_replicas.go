@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -10,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
@@ -18,7 +16,6 @@ import (
 	"github.com/scagent/scagent/agent/internal/replicas"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
 )
 
 // Replicas are members that have the same Config.Program and register a job's function. Each stores
@@ -33,11 +30,12 @@ func (a *Agent) programDigest() string {
 	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(a.cfg.Program)))
 }
 
-// replicaNodes returns this program's other replicas for t. It first waits until the agent knows its
+// replicaNodes returns this program's other replicas that register a function, or any if function is
+// empty. It includes members of which that isn't known yet, and first waits until the agent knows its
 // pool.
-func (a *Agent) replicaNodes(ctx context.Context, t *tasks.Task) (nodes []string) {
+func (a *Agent) replicaNodes(ctx context.Context, function string) (nodes []string) {
 	program := a.document.Program
-	if program == "" || t.Kind != tasks.Function {
+	if program == "" {
 		return nil
 	}
 
@@ -48,7 +46,9 @@ func (a *Agent) replicaNodes(ctx context.Context, t *tasks.Task) (nodes []string
 		(&poolSearch{a: a}).awaitSeed(ctx, deadline)
 	}
 
-	isReplica := func(d *membership.Document) bool { return d.Program == program && slices.Contains(d.Functions, t.Name) }
+	isReplica := func(d *membership.Document) bool {
+		return d.Program == program && (function == "" || slices.Contains(d.Functions, function))
+	}
 	for m := range a.pool.Present() {
 		switch {
 		case m.Self && !isReplica(&m.Document):
@@ -58,20 +58,24 @@ func (a *Agent) replicaNodes(ctx context.Context, t *tasks.Task) (nodes []string
 		}
 	}
 
-	if a.siblings != nil {
-		nodes = slices.DeleteFunc(nodes, a.siblings.isSibling)
+	return a.withoutSiblings(nodes)
+}
+
+func (a *Agent) withoutSiblings(nodes []string) []string {
+	if a.siblings == nil {
+		return nodes
 	}
-	return nodes
+	return slices.DeleteFunc(nodes, a.siblings.isSibling)
 }
 
 // submitAmongReplicas is like submitDetached, but returns a replica's job if that has the key.
 func (a *Agent) submitAmongReplicas(ctx context.Context, req api.SubmitRequest, o *tasks.JobOptions) (api.Submitted, error) {
-	if o.Key == "" {
+	t := req.Task.Task()
+	if o.Key == "" || t.Kind != tasks.Function {
 		return a.submitDetached(ctx, req)
 	}
 
-	t := req.Task.Task()
-	nodes := a.replicaNodes(ctx, t)
+	nodes := a.replicaNodes(ctx, t.Name)
 	if len(nodes) == 0 || a.master.HoldsKey(o.Key) {
 		return a.submitDetached(ctx, req)
 	}
@@ -90,37 +94,12 @@ func (a *Agent) submitAmongReplicas(ctx context.Context, req api.SubmitRequest, 
 	}
 	defer release()
 
+	found = slices.DeleteFunc(found, func(a replicas.Answer) bool { return a.Job.IsZero() })
 	if len(found) > 0 {
-		return api.Submitted{Run: found[0].Job, Duplicate: true}, nil
+		oldest := slices.MinFunc(found, func(a, b replicas.Answer) int { return a.Job.Compare(b.Job) })
+		return api.Submitted{Run: oldest.Job, Duplicate: true}, nil
 	}
 	return a.submitDetached(ctx, req)
-}
-
-// claimRun implements master.Config.ClaimRun. A schedule skips its time if an equal one on a replica
-// has started a run after since, or is still running one.
-func (a *Agent) claimRun(ctx context.Context, s *tasks.Submission, since time.Time) (release func(), _ error) {
-	program := cmp.Or(a.host, a) // a caretaker runs the schedules of a stopped copy
-	if !program.hasMade(s.Options.Start.Program) {
-		return func() {}, nil
-	}
-	if err := program.awaitStart(ctx); err != nil {
-		return nil, err
-	}
-
-	nodes := program.replicaNodes(ctx, &s.Task)
-	if program.endTwin(ctx, a, s.Options.Key) {
-		return nil, master.ErrRunsElsewhere
-	}
-
-	q := replicas.Question{Program: program.document.Program, Key: s.Options.Key, Line: s.Task.Line(), Schedule: s.Options.Name}
-	found, release, err := program.claims.Claim(ctx, q, nodes)
-
-	hasRun := func(other replicas.Answer) bool { return other.Running || other.LastRun.After(since) }
-	if slices.ContainsFunc(found, hasRun) {
-		release()
-		return nil, master.ErrRunsElsewhere
-	}
-	return release, err
 }
 
 // askReplica implements replicas.Claims.Ask.
@@ -136,7 +115,7 @@ func (a *Agent) askReplica(ctx context.Context, node string, q replicas.Question
 
 // serveReplica answers a replicas.Question. The keepers' node answers every program.
 func (a *Agent) serveReplica(w http.ResponseWriter, r *http.Request) {
-	const maxQuestionBytes = 64 << 10
+	const maxQuestionBytes = 8 << 20
 
 	if membercall.RefuseBrowser(w, r) {
 		return
@@ -147,8 +126,8 @@ func (a *Agent) serveReplica(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	if isReplica := q.Program != "" && q.Program == cmp.Or(a.host, a).document.Program; !isReplica && a.term == nil {
-		membercall.Answer(w, replicas.Answer{})
+	if isReplica := q.Program != "" && q.Program == a.programAgent().document.Program; !isReplica && a.term == nil {
+		membercall.Answer(w, replicas.Answer{Merges: true})
 		return
 	}
 
@@ -187,9 +166,31 @@ func (a *Agent) answerReplica(ctx context.Context, q replicas.Question) replicas
 		}
 	}
 
+	answer := a.describeJob(q)
+	answer.Merges = true
+	if a.schedules == nil || !q.Merges && len(q.Schedules) == 0 {
+		return answer
+	}
+
+	records, err := a.schedules.Merge(ctx, q.Schedules)
+	answer.Busy = err != nil
+	if q.Merges {
+		answer.Schedules = slices.DeleteFunc(records, func(r replicas.Record) bool { return q.Key != "" && r.Key != q.Key })
+	}
+	return answer
+}
+
+// describeJob answers q from the jobs that this agent stores.
+func (a *Agent) describeJob(q replicas.Question) replicas.Answer {
 	job, isHeld := a.master.JobWithKey(q.Key)
+
 	isSameWork := job.Line == q.Line || job.Line == "" // only the key of a removed job remains
-	if !isHeld || !isSameWork || job.Schedule != q.Schedule {
+	matches := isSameWork && job.Schedule == q.Schedule
+	if q.ScheduleOf != nil {
+		matches = job.Schedule != "" && (isSameWork || job.Program == *q.ScheduleOf)
+	}
+
+	if !isHeld || !matches {
 		return replicas.Answer{}
 	}
 	if q.Where != "" && a.master.QueryOf(job.ID) != q.Where {

@@ -14,7 +14,7 @@ import (
 
 // A program stores its jobs itself while the keepers are unknown to it, or don't exist yet. If the
 // keepers later have a job with the same key and function, the local one is its twin, and is ended
-// unless it has started. A schedule is a twin only if its definition is equal too.
+// unless it has started. A schedule is a twin whatever its definition, unless it is for another host.
 
 // watchKeepersForTwins ends the twins whenever this agent meets the keepers' node.
 func (a *Agent) watchKeepersForTwins(context.Context) error {
@@ -61,7 +61,16 @@ func (a *Agent) endTwin(ctx context.Context, owner *Agent, key string) bool {
 		return false
 	}
 
-	kept, err := a.askReplica(ctx, keepers.ID, replicas.Question{Key: key, Line: local.Line, Schedule: local.Schedule})
+	q := replicas.Question{Key: key, Line: local.Line, Schedule: local.Schedule}
+	if local.Schedule != "" {
+		q.ScheduleOf = &local.Program
+		where := owner.master.QueryOf(local.ID)
+		if _, isOfHost := replicas.OnlyHost(where); isOfHost {
+			q.Where = where
+		}
+	}
+
+	kept, err := a.askReplica(ctx, keepers.ID, q)
 	if err != nil || kept.Job.IsZero() {
 		return false
 	}
@@ -75,7 +84,7 @@ func (a *Agent) endTwin(ctx context.Context, owner *Agent, key string) bool {
 	if local.Schedule != "" {
 		what = "the schedule " + strings.TrimPrefix(key, scheduleKeyPrefix)
 	}
-	warnAloud(a.cfg.Logger, "agent: ended "+what+" on this host ("+local.ID.Short()+"), because the keepers have the same one ("+kept.Job.Short()+")")
+	warnAloud(a.cfg.Logger, "agent: ended "+what+" on this host ("+local.ID.Short()+"), because the keepers have it too ("+kept.Job.Short()+")")
 	return true
 }
 

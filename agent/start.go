@@ -54,6 +54,7 @@ func (a *Agent) buildSteps() []step {
 		a.findIdleQueues,
 		a.openHub,
 		a.openSiblings,
+		a.openSchedules,
 
 		// The parts that find other nodes: start_pool.go.
 		a.openPool,
@@ -81,6 +82,7 @@ func (a *Agent) startSteps() []step {
 		a.watchIdleness,
 		a.watchNeighbours,
 		a.watchKeepersForTwins,
+		a.shareSchedules,
 
 		// Hooks start last, because they can use the API.
 		a.startHooks,

@@ -254,11 +254,13 @@ func (a *Agent) masterConfig() master.Config {
 	mc.Lease = a.cfg.Lease
 	mc.Logger = a.cfg.Logger
 	mc.History = a.history
+	mc.Now = wallClock(&a.cfg)
 	mc.DeferNew = true
 	mc.MayBeCopy = a.copies.wasMoved
 	mc.Jobs = otherJobs{a}
 	if a.term == nil {
 		mc.ClaimRun = a.claimRun
+		mc.ScheduleChanged = a.scheduleNews.Send
 	}
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}

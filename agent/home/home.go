@@ -205,6 +205,7 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //	                       {"machine":"…","hostname":"h1","names":["h1","h2"]}
 //	settings.json ¹        settings that were changed at run time (package state)
 //	peers.json ¹           addresses of members, for the next start
+//	schedules.json ¹       what the replicas of a Go program know about its schedules (package replicas)
 //	secret                 replacements for the secret that the node has received from the pool
 //	shared-secret          the path of the secret file, if other hosts may have that secret
 //	default-secret         the default secret, if it has no other place (package secret)

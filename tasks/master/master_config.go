@@ -122,10 +122,13 @@ type Config struct {
 	// Jobs gives access to the jobs of any node. It may be nil if no job waits for a job on another
 	// node, or uses another job's files.
 	Jobs Jobs
-	// ClaimRun is called when the schedule s is due. since is when it last started or skipped a run.
-	// If the error is ErrRunsElsewhere, the schedule skips this time. Without an error, release is
-	// called once the run is recorded. If ClaimRun is nil, the master starts every run.
-	ClaimRun func(ctx context.Context, s *tasks.Submission, since time.Time) (release func(), _ error)
+	// ClaimRun is called when the schedule s is due. If the error is ErrRunsElsewhere, the schedule
+	// skips this time. Without an error, release is called once the run is recorded, or has failed to
+	// start. If ClaimRun is nil, the master starts every run.
+	ClaimRun func(ctx context.Context, s *tasks.Submission, due Due) (release func(hasStarted bool), _ error)
+	// ScheduleChanged is called when one of the Master.Schedules begins, is changed or ends. It is
+	// called with the Master's lock held, so it must neither block nor call the Master. It may be nil.
+	ScheduleChanged func()
 	// TempFiles replaces lost temporary files. If it is nil, a task fails when one of its temporary
 	// inputs is missing.
 	TempFiles TempFiles

@@ -83,6 +83,7 @@ func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte
 	if rec != nil {
 		r.allocExtraLocked().start = &start{run: r, Start: *rec, sub: *s, spec: spec, end: func() {}}
 		jobfiles.EachContent(rec.Files, r.m.cfg.Contents.Hold)
+		r.noteScheduleLocked()
 	}
 }
 
@@ -101,6 +102,7 @@ func (r *Run) endStartLocked() {
 
 	if st := r.extra.start; st != nil {
 		st.end()
+		r.noteScheduleLocked()
 		if !r.durable { // it cannot be retried
 			r.m.consumers.forgetLocked(r.id)
 		}
@@ -136,6 +138,7 @@ func (r *Run) beginLocked() {
 	}
 
 	r.m.consumers.addLocked(r.id, r.Options)
+	r.noteScheduleLocked()
 
 	st := r.extra.start
 	ctx, cancel := context.WithCancel(r.m.ctx)

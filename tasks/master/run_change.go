@@ -284,6 +284,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	if r.keepsTimesLocked() {
 		r.extra.start.times.ChangedLocked()
 	}
+	r.noteScheduleLocked()
 	if c.Held && !wasHeld {
 		r.extra.change.heldSince = time.Now()
 		r.noticeLocked(fmt.Sprint("held ", c.Released), "waiting: "+wording.Wait(r.holdReason()))

@@ -16,6 +16,7 @@ type KeyedJob struct {
 	// Only schedules have the fields below.
 	Schedule      string // the schedule's name
 	Program       string // see tasks.Start
+	IsHeld        bool
 	LastRun       time.Time
 	LastRunIsOpen bool
 }
@@ -43,6 +44,7 @@ func (m *Master) JobWithKey(key string) (job KeyedJob, isHeld bool) {
 	}
 
 	job.Schedule = s.Name
+	job.IsHeld = m.settingsOf(r.id).Held
 	job.Program = r.Options.Start.Program
 	if id, _ := r.LastRun(); !id.IsZero() {
 		job.LastRun = id.Time()

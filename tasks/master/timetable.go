@@ -22,33 +22,44 @@ var ErrRunsElsewhere = timetable.ErrRunsElsewhere
 
 // keepTimes runs a schedule until ctx ends.
 func (st *start) keepTimes(ctx context.Context, when *tasks.Start) error {
-	m, r := st.run.m, st.run
-
 	st.warnOfChangedDays(when)
-	times, err := calendar.ParseStored(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
-	if err != nil {
+	if err := st.initTimes(); err != nil {
 		return err
 	}
 
-	m.mu.Lock()
-	if when.At.IsZero() { // the time of the submission isn't a scheduled time
+	return st.times.Keep(ctx, func(ctx context.Context, at time.Time) (tasks.ID, error) {
+		return idOf(st.submitCopy(ctx, at, Changes{}))
+	})
+}
+
+// initTimes sets st.times, unless Run.SetTimes was first.
+func (st *start) initTimes() error {
+	times := st.run.submittedTimes()
+
+	st.run.m.mu.Lock()
+	defer st.run.m.mu.Unlock()
+
+	if st.times != nil {
+		return nil
+	}
+	return st.setTimesLocked(times)
+}
+
+func (st *start) newTimetableLocked(times *calendar.Schedule) *timetable.Schedule {
+	m, r := st.run.m, st.run
+	if r.Options.Start.At.IsZero() { // the time of the submission isn't a scheduled time
 		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
-	st.times = timetable.NewLocked(timetable.Config{
+
+	return timetable.NewLocked(timetable.Config{
 		ID:       r.id,
-		Every:    when.Every,
+		Every:    r.Every(),
 		Times:    times,
-		First:    when.At,
 		Host:     scheduleHost{st},
 		Mu:       &m.mu,
 		Progress: &st.Start,
 		Now:      m.cfg.Now,
 		Log:      m.cfg.log(),
-	})
-	m.mu.Unlock()
-
-	return st.times.Keep(ctx, func(ctx context.Context, at time.Time) (tasks.ID, error) {
-		return idOf(st.submitCopy(ctx, at, Changes{}))
 	})
 }
 
@@ -66,17 +77,17 @@ func (h scheduleHost) IsActiveLocked() bool        { return h.st.run.isActiveSch
 func (h scheduleHost) ChangeLocked() record.Change { return h.st.run.changeLocked() }
 func (h scheduleHost) SaveLocked()                 { h.st.saveLocked() }
 
-func (h scheduleHost) ClaimRun(ctx context.Context, since time.Time) (release func(), _ error) {
+func (h scheduleHost) ClaimRun(ctx context.Context, due Due) (release func(hasStarted bool), _ error) {
 	m := h.st.run.m
 	if m.cfg.ClaimRun == nil {
-		return func() {}, nil
+		return func(bool) {}, nil
 	}
 
 	m.mu.Lock()
 	s := h.st.sub
 	m.mu.Unlock()
 
-	return m.cfg.ClaimRun(ctx, &s, since)
+	return m.cfg.ClaimRun(ctx, &s, due)
 }
 
 func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunState {

@@ -6,6 +6,8 @@
 // the key and the node picks the one that goes first, and the other gets its answer afterwards. This
 // takes one round trip, and stays right while replicas join and leave. A replica that doesn't answer
 // counts as having nothing.
+//
+// Questions and answers also carry the Records of schedules, which each replica keeps in a Book.
 package replicas
 
 import (
@@ -46,6 +48,15 @@ type Question struct {
 	Where string `json:"where,omitempty"`
 	// IsRelayed is true if a replica passes the question to the copy that stores its keys.
 	IsRelayed bool `json:"relayed,omitempty"`
+
+	// ScheduleOf, if set, matches a schedule with any definition, as long as it has Line or belongs
+	// to this program.
+	ScheduleOf *string `json:"schedule_of,omitempty"`
+
+	// Schedules has records for the node to merge.
+	Schedules []Record `json:"schedules,omitempty"`
+	// Merges asks for the node's records with Key, or for all if Key is empty.
+	Merges bool `json:"merges,omitempty"`
 }
 
 // Answer describes the job that a Question asks for.
@@ -56,6 +67,27 @@ type Answer struct {
 
 	// Busy means that the node doesn't know yet, and must be asked again.
 	Busy bool `json:"busy,omitempty"`
+
+	// Merges is false in the answer of release 12, which has no records.
+	Merges    bool     `json:"merges,omitempty"`
+	Schedules []Record `json:"schedules,omitempty"`
+
+	Node string `json:"-"` // who has answered; set by Claims
+}
+
+// Records returns the records in the answer to a question about own. An answer of release 12 says
+// when its equal schedule began and last ran.
+func (a *Answer) Records(own Record) []Record {
+	if a.Merges || a.Job.IsZero() {
+		return a.Schedules
+	}
+
+	own.Last = a.LastRun
+	if !own.Times.RunsAtOrigin {
+		own.Since = a.Job.Time().UTC()
+		own.Times.Origin = own.Since
+	}
+	return []Record{own}
 }
 
 // Claims holds the keys that one replica is claiming.
@@ -74,9 +106,8 @@ type claim struct {
 	isGranted, hasYielded bool
 }
 
-// Claim asks nodes the question q, and returns the answers that name a job,
-// the oldest job first. Until release is called, none of the nodes gets past its own Claim of that
-// key.
+// Claim is like AskAll, but until release is called, none of the nodes gets past its own Claim of
+// the key.
 func (c *Claims) Claim(ctx context.Context, q Question, nodes []string) (found []Answer, release func(), err error) {
 	asking, cancel := context.WithTimeout(ctx, maxBusy)
 	defer cancel()
@@ -88,7 +119,7 @@ func (c *Claims) Claim(ctx context.Context, q Question, nodes []string) (found [
 			return nil, nil, err
 		}
 
-		found = c.askAll(asking, q, nodes)
+		found = c.AskAll(asking, q, nodes)
 		if ctx.Err() == nil && c.grant(own) {
 			return found, func() { c.end(q.Key, own) }, nil
 		}
@@ -134,7 +165,11 @@ func (c *Claims) end(key string, own *claim) {
 	close(own.ended)
 }
 
-func (c *Claims) askAll(ctx context.Context, q Question, nodes []string) []Answer {
+// AskAll asks nodes the question q, and returns the answers of those that give one.
+func (c *Claims) AskAll(ctx context.Context, q Question, nodes []string) []Answer {
+	ctx, cancel := context.WithTimeout(ctx, maxBusy)
+	defer cancel()
+
 	answers := make([]Answer, len(nodes))
 
 	var asking sync.WaitGroup
@@ -143,9 +178,7 @@ func (c *Claims) askAll(ctx context.Context, q Question, nodes []string) []Answe
 	}
 	asking.Wait()
 
-	found := slices.DeleteFunc(answers, func(a Answer) bool { return a.Job.IsZero() })
-	slices.SortFunc(found, func(a, b Answer) int { return a.Job.Compare(b.Job) })
-	return found
+	return slices.DeleteFunc(answers, func(a Answer) bool { return a.Node == "" })
 }
 
 func (c *Claims) askUntilKnown(ctx context.Context, node string, q Question) Answer {
@@ -155,6 +188,7 @@ func (c *Claims) askUntilKnown(ctx context.Context, node string, q Question) Ans
 			break
 		}
 		if !answer.Busy {
+			answer.Node = node
 			return answer
 		}
 		wake.Wait(ctx, time.After(busyPause))

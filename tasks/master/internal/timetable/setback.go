@@ -37,7 +37,7 @@ func (s *Schedule) followClockLocked(now time.Time) {
 	p.BeforeSetBack = p.Last
 	p.SkippedAt = 0
 	p.Last = schedule.StampOf(now)
-	if now.Before(s.First) {
+	if now.Before(s.first) {
 		p.Last = 0 // as before the first run
 	}
 	s.Host.SaveLocked()

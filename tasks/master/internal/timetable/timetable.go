@@ -41,9 +41,9 @@ type Host interface {
 	// Watch returns the state of a run that the schedule has started.
 	Watch(ctx context.Context, run tasks.ID) RunState
 
-	// ClaimRun returns ErrRunsElsewhere if the run that is due belongs to another host. since is when
-	// the schedule last started or skipped a run. Without an error, the caller must call release.
-	ClaimRun(ctx context.Context, since time.Time) (release func(), _ error)
+	// ClaimRun returns ErrRunsElsewhere if the run that is due belongs to another host. Without an
+	// error, the caller must call release.
+	ClaimRun(ctx context.Context, due Due) (release func(hasStarted bool), _ error)
 
 	// IsActiveLocked is false once the schedule is cancelled.
 	IsActiveLocked() bool
@@ -56,6 +56,16 @@ type Host interface {
 
 	// SaveLocked writes the progress to the journal.
 	SaveLocked()
+}
+
+// Due describes a scheduled time that has come.
+type Due struct {
+	At    time.Time // the current time
+	Since time.Time // when the schedule last started or skipped a run
+
+	// Remains reports whether a run is still due if other hosts have taken care of all times up to
+	// done, which may be zero.
+	Remains func(done time.Time) bool
 }
 
 // RunState is the state of one run of a schedule.
@@ -75,8 +85,7 @@ type Submit func(ctx context.Context, at time.Time) (run tasks.ID, _ error)
 type Config struct {
 	ID    tasks.ID
 	Every string
-	Times *calendar.Schedule
-	First time.Time // no run starts before it; may be zero
+	Times *calendar.Schedule // guarded by Mu
 
 	Host     Host
 	Mu       sync.Locker
@@ -92,15 +101,32 @@ type Schedule struct {
 	wake chan struct{} // signals Keep to check again
 
 	// guarded by Mu
+	first   time.Time // no run starts before it; may be zero
 	reason  *tasks.Wait
 	noStart tasks.FailedRun // the last failure to start a run; cleared when one starts
 }
 
-// NewLocked returns a Schedule. No scheduled runs start until Keep is called.
+// NewLocked returns a Schedule. Call SetTimesLocked next. No scheduled runs start until Keep is
+// called.
 func NewLocked(cfg Config) *Schedule {
-	s := &Schedule{Config: cfg, turn: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
-	s.reason = s.reasonForLocked(s.Times.Next(s.Progress.Last.Time()))
-	return s
+	return &Schedule{Config: cfg, turn: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+}
+
+// SetTimesLocked sets the scheduled times. No run starts before first, which may be zero.
+func (s *Schedule) SetTimesLocked(times *calendar.Schedule, first time.Time) {
+	s.Times = times
+	s.first = first
+	s.ChangedLocked()
+}
+
+// ContinueAfterLocked makes the first run the one that is due after done. It does nothing if the
+// schedule has already started or skipped a run.
+func (s *Schedule) ContinueAfterLocked(done time.Time) {
+	isNew := s.Progress.Last == 0 || s.Progress.Last == schedule.StampOf(s.ID.Time())
+	if isNew && s.Progress.LastRun.IsZero() {
+		s.Progress.Last = schedule.StampOf(done)
+		s.ChangedLocked()
+	}
 }
 
 // ReasonLocked returns the status that job listings show for the schedule.
@@ -235,7 +261,7 @@ func (s *Schedule) checkLastRun(ctx context.Context, now time.Time) <-chan struc
 func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit) time.Duration {
 	s.Mu.Lock()
 	due := s.describeLocked()
-	mayStart := s.Host.IsActiveLocked() && !s.Host.ChangeLocked().Held
+	mayStart := s.mayStartLocked()
 	since := s.Progress.Last.Time()
 	s.Mu.Unlock()
 
@@ -246,7 +272,19 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 		return min(due.Sub(now), ClockInterval)
 	}
 
-	release, err := s.Host.ClaimRun(ctx, since)
+	remains := func(done time.Time) bool {
+		s.Mu.Lock()
+		defer s.Mu.Unlock()
+
+		// The times may have changed during the claim.
+		due = s.describeLocked()
+		if done.After(s.Progress.Last.Time()) {
+			due = s.Times.Next(done)
+		}
+		return s.mayStartLocked() && !now.Before(due)
+	}
+
+	release, err := s.Host.ClaimRun(ctx, Due{At: now, Since: since, Remains: remains})
 	switch {
 	case errors.Is(err, ErrRunsElsewhere):
 		s.skipUntil(s.Now())
@@ -254,15 +292,16 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	case err != nil: // the schedule or the agent is ending
 		return ClockInterval
 	}
-	defer release()
 
 	run, err := submit(ctx, now)
+	defer release(err == nil)
+
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, taskerr.ErrMasterClosed) {
 			s.Log.Warn("tasks: a schedule couldn't start its job, will retry", "schedule", s.ID, "err", err)
 			s.noteNoStart(now, err)
 		}
-		return min(ClockInterval, s.Times.Next(now).Sub(now))
+		return s.retryPause(now)
 	}
 
 	s.Mu.Lock()
@@ -271,6 +310,17 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	s.countMissedLocked(due, now)
 	s.noteRunLocked(run, now)
 	return 0
+}
+
+func (s *Schedule) mayStartLocked() bool {
+	return s.Host.IsActiveLocked() && !s.Host.ChangeLocked().Held
+}
+
+// retryPause returns how long to wait after a run couldn't be submitted.
+func (s *Schedule) retryPause(now time.Time) time.Duration {
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	return min(ClockInterval, s.Times.Next(now).Sub(now))
 }
 
 // skipUntil notes that another host has taken care of the scheduled times up to now.
