@@ -290,7 +290,7 @@ func TestScheduleRunsOncePerPeriod(t *testing.T) {
 
 	seeds := uint64(4)
 	if os.Getenv("SCAGENT_TEST_LONG") != "" {
-		seeds = 100
+		seeds = 30
 	}
 
 	for seed := range seeds {

@@ -30,7 +30,7 @@ const keyFile = "node.key"
 // settingsFiles lists the optional files with the agent's identity and settings. "host" is included
 // so that an agent started from the backup looks for the original agent before it runs the queue.
 var settingsFiles = []string{
-	"boot", "owner.json", "host", "names.json", "settings.json", "peers.json",
+	"boot", "owner.json", "host", "names.json", "settings.json", "peers.json", "schedules.json",
 	"secret", "removals.json", "keepers.json", "keepers-ended.json", "api-token",
 }
 

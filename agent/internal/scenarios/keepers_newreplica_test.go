@@ -144,7 +144,7 @@ func TestEveryEndsItsLocalTwin(t *testing.T) {
 		ends    bool
 	}{
 		"same schedule":  {program: "shop", ends: true},
-		"other contents": {program: "shop", localIn: 1},
+		"other contents": {program: "shop", localIn: 1, ends: true},
 		"no program":     {}, // like a schedule from the command line
 	} {
 		t.Run(name, func(t *testing.T) {
