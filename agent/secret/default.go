@@ -57,7 +57,7 @@ func OpennessOfVariable(getenv func(string) string) (Openness, error) {
 type Source struct {
 	Env *home.Env
 	// File is the file that the user has named. Default: $SCAGENT_SECRET_FILE, or else the default
-	// secret. A named file is never created.
+	// secret. A named file is created only with IsInvited.
 	File string
 	// NewFile replaces all places of the default secret.
 	NewFile string
@@ -65,6 +65,9 @@ type Source struct {
 	// place for the default secret.
 	StateDir string
 	Open     Openness
+	// IsInvited says that the user has given a code, which will bring a secret. A missing one is then
+	// no error, and Ensure creates a replaceable secret for the meantime.
+	IsInvited bool
 }
 
 // SourceOf returns the Source of a command. file is the value of its -secret-file.
@@ -159,6 +162,8 @@ func (s *Source) Choose() (file string, isOpen bool, err error) {
 	case s.Open == InsistOnOpen:
 		return "", false, fmt.Errorf("-open and -insecure can't be used with the secret in %s, which other hosts may have"+
 			"; hint: remove the option, or leave that pool for good by moving the file away", file)
+	case s.IsInvited && isMissing(file):
+		return "", false, nil
 	case file == "":
 		if err := s.checkNotLost(); err != nil {
 			return "", false, err
@@ -169,6 +174,12 @@ func (s *Source) Choose() (file string, isOpen bool, err error) {
 		return "", true, nil
 	}
 	return file, false, nil
+}
+
+// isMissing reports whether a result of Find is no existing file.
+func isMissing(file string) bool {
+	_, err := os.Lstat(file)
+	return file == "" || errors.Is(err, fs.ErrNotExist)
 }
 
 // Ensure returns the secret file to use, or "" for an open pool. If the default secret is missing,

@@ -144,6 +144,25 @@ func TestLostSharedSecretIsNotReplacedUnasked(t *testing.T) {
 	}
 }
 
+func TestInvitedHostNeedsNoSecret(t *testing.T) {
+	s, _ := newSource(t)
+	s.StateDir = t.TempDir()
+	file := ensure(t, s)
+	if err := errors.Join(RecordShared(s.StateDir, file), os.Remove(file)); err != nil {
+		t.Fatal(err)
+	}
+
+	s.IsInvited = true
+	if got := ensure(t, s); got != file || !IsReplaceable(file) {
+		t.Errorf("Ensure = %q, want a replaceable secret in %s", got, file)
+	}
+
+	s.File = filepath.Join(t.TempDir(), "named")
+	if got := ensure(t, s); got != s.File || !IsReplaceable(s.File) {
+		t.Errorf("Ensure = %q, want a replaceable secret in %s", got, s.File)
+	}
+}
+
 func TestOnlyReplaceableSecretIsReplaced(t *testing.T) {
 	s, _ := newSource(t)
 	file := ensure(t, s)

@@ -18,6 +18,8 @@ import (
 func (o *Options) secretSource(getenv func(string) string) *secret.Source {
 	s := secret.SourceOf(o.SecretFile, getenv)
 	s.StateDir = o.StateDir
+	// A code in a configuration file is usually used up, and no sign that the host is meant to move.
+	s.IsInvited = o.code != "" && !strings.HasPrefix(o.from["code"], "file ")
 
 	switch {
 	case o.insistsOnOpen():
