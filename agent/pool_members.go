@@ -297,6 +297,11 @@ func (a *Agent) JoinError() error {
 			continue
 		}
 
+		if errors.Is(f.Err, membership.ErrOtherSecret) && !a.rotation.IsReplaceable() { // no code works on this host
+			return fmt.Errorf("can't join %s: %w; hint: if that host was rebuilt, stop its agent, and copy the pool's secret file to it"+
+				"; hint: to move this host to that pool instead, stop the agent, move %s away, and run: scagent join -code CODE -join %s",
+				f.Seed, membership.ErrOtherSecret, a.cfg.SecretFile, tasks.QuoteWord(f.Seed))
+		}
 		if rejected, ok := errors.AsType[*membership.NotAllowedError](f.Err); ok {
 			return fmt.Errorf("can't join %s: %w", f.Seed, rejected)
 		}

@@ -87,6 +87,18 @@ func parseSeed(s string) (seed, error) {
 	return sd, nil
 }
 
+// IsSeedName is for scagent's own use. It reports whether s is valid in Config.Seeds, and is a name
+// or a URL rather than an IP address. It looks nothing up.
+func IsSeedName(s string) bool {
+	sd, err := parseSeed(s)
+	if err != nil {
+		return false
+	}
+
+	_, err = netip.ParseAddr(sd.host)
+	return err != nil
+}
+
 // ResolveHost is for scagent's own use. It returns the addresses of the host that an element of
 // Config.Seeds refers to. For a tracker's URL, that is the tracker itself.
 func ResolveHost(ctx context.Context, s string) ([]netip.AddrPort, error) {

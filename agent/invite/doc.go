@@ -21,7 +21,7 @@
 //
 // A host that has used an invitation has more files next to its secret:
 //
-//   - secret.join lists the addresses of the inviting node, one per line.
+//   - secret.join lists the host names from -join and the inviting node's addresses, one per line.
 //   - secret.guest contains the id of the last invitation that the host tried, and the random
 //     "guest_key" that it sent.
 //   - secret.envelope contains the last envelope that a short code has opened.

@@ -31,6 +31,8 @@ type Code struct {
 	Worker  bool           // the host gets a worker token instead of the full secret
 	Cluster string
 	Addrs   []string // the inviting node's addresses, best first
+
+	names []string // the host names under which the guest has looked for that node; set by Guest.Find
 }
 
 // Text returns the code in the form that users copy. The method is not named String, so that a code

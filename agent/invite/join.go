@@ -25,9 +25,13 @@ const (
 	maxAnswer   = 32 << 10
 
 	// These suffixes are appended to the secret file's path to name the files next to it.
-	seedsSuffix = ".join"  // the addresses of the inviting node
+	seedsSuffix = ".join"  // the names and addresses of the inviting node
 	guestSuffix = ".guest" // the key by which the inviting node knows this host
 )
+
+// copyFromInviter is the remedy if no connection to the inviting host is possible. That is so for a
+// rebuilt tracker, whose pool may have no other host that accepts connections.
+const copyFromInviter = "; hint: if it is behind NAT, stop the agent here, and copy the pool's secret file to this host instead"
 
 var errOtherKey = errors.New("another key")
 
@@ -55,7 +59,8 @@ type Guest struct {
 
 // Join fetches the secret from the inviting node, and writes it to g.File, which must be missing or
 // replaceable unless this invitation has written it. It returns the inviting node's name, and stores
-// that node's addresses next to the file, where Seeds finds them.
+// that node's addresses next to the file, where Seeds finds them. The host names that Find was given
+// are stored too, because they still lead to the node after it has moved.
 func (g *Guest) Join(ctx context.Context, c *Code) (pool string, err error) {
 	if secret.CheckReplaceable(g.File) != nil {
 		return g.joinAgain(ctx, c)
@@ -67,7 +72,8 @@ func (g *Guest) Join(ctx context.Context, c *Code) (pool string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("can't store the secret: %w", err)
 	}
-	if err := home.RewriteFile(g.File+seedsSuffix, []byte(strings.Join(c.Addrs, "\n")+"\n"), 0o600); err != nil {
+	seeds := strings.Join(slices.Concat(c.names, c.Addrs), "\n") + "\n"
+	if err := home.RewriteFile(g.File+seedsSuffix, []byte(seeds), 0o600); err != nil {
 		return "", fmt.Errorf("can't store the secret: %w", err)
 	}
 
@@ -99,6 +105,7 @@ func (g *Guest) save(chain secret.Chain) error {
 // AlreadyShared returns the error for a host whose secret in file an invitation may not replace.
 func AlreadyShared(file string) error {
 	return fmt.Errorf(`%w, in %s; hint: to add the other host to this pool, run "scagent invite" here instead`+
+		"; hint: if that host can't reach this one, stop its agent, and copy that file over its secret file"+
 		"; hint: to leave this pool for good, stop the agent, move that file away, and run: scagent join -code CODE", secret.ErrShared, file)
 }
 
@@ -145,7 +152,7 @@ func (g *Guest) redeem(ctx context.Context, c *Code, guestKey string) (chain sec
 		"guest_key": {guestKey},
 	}
 
-	err = fmt.Errorf("can't reach the inviting host at %s; hint: open its TCP port, or invite from a host that this one can reach", strings.Join(c.Addrs, " or "))
+	err = fmt.Errorf("can't reach the inviting host at %s; hint: open its TCP port, or invite from a host that this one can reach"+copyFromInviter, strings.Join(c.Addrs, " or "))
 	for _, at := range c.Addrs {
 		req, failed := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+at+Path, strings.NewReader(form.Encode()))
 		if failed != nil {

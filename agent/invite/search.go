@@ -79,13 +79,15 @@ func (g *Guest) Recall(t Typed) *Code {
 // code. The envelope is stored, because the inviter stops offering it once it is used up, and this
 // host may have to ask for the secret again.
 func (g *Guest) Find(ctx context.Context, t Typed) (c *Code, err error) {
-	if t.Long != nil {
-		return t.Long, nil
-	}
 	if c = g.Recall(t); c == nil {
 		if c, err = g.search(ctx, t); err != nil {
 			return nil, err
 		}
+	}
+
+	c.names = slices.DeleteFunc(slices.Clone(t.Hosts), func(host string) bool { return !membership.IsSeedName(host) })
+	if t.Long != nil {
+		return c, nil
 	}
 
 	// The envelope may be a copy from another host, whose address doesn't lead to the inviter.
@@ -248,7 +250,7 @@ func (s *search) notFound(tried int, hosts []string) error {
 	const again = `; hint: check the code, or get a new one with "scagent invite" on a host in the pool`
 	switch {
 	case len(hosts) > 0 && !s.answered:
-		return fmt.Errorf("can't ask %s about the code: %w; hint: check the address, and open its TCP port", strings.Join(hosts, " or "), s.failure)
+		return fmt.Errorf("can't ask %s about the code: %w; hint: check the address, and open its TCP port"+copyFromInviter, strings.Join(hosts, " or "), s.failure)
 	case len(hosts) > 0:
 		return fmt.Errorf("%s has no invitation with this code, which may be mistyped, used or expired"+again, strings.Join(hosts, " or "))
 	case tried >= maxTries || len(s.asked) >= maxInviters:

@@ -128,10 +128,14 @@ type Typed struct {
 	Hosts []string // in the forms of -join
 }
 
-// ParseTyped parses a long invitation or a short code. A short code may be followed by "@" and
+// ParseTyped parses a long invitation or a short code. Either may be followed by "@" and
 // addresses, separated by commas. Its errors don't quote the code.
 func ParseTyped(text string) (t Typed, err error) {
 	if IsCode(strings.TrimSpace(text)) {
+		if parts := strings.SplitN(strings.TrimSpace(text), "@", 3); len(parts) == 3 { // it has one "@" itself
+			text = parts[0] + "@" + parts[1]
+			t.Hosts = strings.Split(parts[2], ",")
+		}
 		t.Long, err = Parse(text)
 		return t, err
 	}

@@ -18,6 +18,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -298,6 +299,44 @@ func TestOneCodeServesSimultaneousGuests(t *testing.T) {
 		}
 		wg.Wait()
 		l.WaitMembers(t)
+	})
+}
+
+func TestGuestRemembersNamesOfInviter(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, l *lan) {
+		long := l.invite(1, api.InviteRequest{Seconds: 600, Uses: 1}).Code
+		typed, err := invite.ParseTyped(long + "@tracker.test,srv:pool.test,10.9.9.9,not/valid")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		guest := invite.Guest{File: filepath.Join(t.TempDir(), "secret"), Dial: l.Net.Host(l.Host(2)).Dial}
+		code, err := guest.Find(t.Context(), typed)
+		if err == nil {
+			_, err = guest.Join(t.Context(), code)
+		}
+
+		want := append([]string{"tracker.test", "srv:pool.test"}, typed.Long.Addrs...)
+		if got := invite.Seeds(nil, guest.File); err != nil || !slices.Equal(got, want) {
+			t.Errorf("Join = %v, and the seeds are %q; want %q", err, got, want)
+		}
+	})
+}
+
+// n1 stands for a rebuilt tracker, and n2 for a member of its former pool.
+func TestHintsNameCopyingForRebuiltTracker(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, l *lan) {
+		l.join(3, l.code(2, 1), "")
+		if err := l.Agent(2).SetJoin([]string{"10.0.0.1"}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+
+		if err := l.Agent(2).JoinError(); !errors.Is(err, membership.ErrOtherSecret) || !strings.Contains(err.Error(), "copy") {
+			t.Errorf("JoinError = %v, want ErrOtherSecret with the advice to copy the secret", err)
+		}
+		l.join(2, l.code(1, 1), "copy that file")
+		l.join(1, invite.NewShortCode().Text()+"@10.0.0.99", "copy the pool's secret file")
 	})
 }
 

@@ -44,8 +44,8 @@ func informOfAccess(ctx context.Context, e *cmdutil.Env, c *client.Client) {
 
 // joinWithCode redeems a short code or a long invitation, through this host's agent if there is one.
 func joinWithCode(e *cmdutil.Env, o *joinPoolOptions, code string) error {
-	if len(o.addrs) > 0 && !invite.IsCode(code) {
-		code += "@" + strings.Join(o.addrs, ",")
+	if len(o.addrs) > 0 {
+		code = strings.TrimSpace(code) + "@" + strings.Join(o.addrs, ",")
 	}
 	typed, err := invite.ParseTyped(code)
 	if err != nil {
