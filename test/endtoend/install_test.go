@@ -35,6 +35,8 @@ restart | stop)
 	[ $verb = stop ] && exit
 	line=$(sed -n 's/^ExecStart=//p' $units/scagent.service | sed "s,%h,$HOME,")
 	variables=$(sed -n 's/^Environment=//p' $units/scagent.service | tr '\n' ' ')
+	file=$(sed -n 's/^EnvironmentFile=//p' $units/scagent.service | sed "s,%h,$HOME,; s,%m,$(cat /etc/machine-id),")
+	[ -z "$file" ] || { variables="$variables $(sed '/^#/d' "$file" | tr '\n' ' ')"; AGENT_OPTIONS=$(. "$file"; echo "$AGENT_OPTIONS"); }
 	(eval "exec setsid env -i HOME=$HOME XDG_RUNTIME_DIR=$run PATH=/usr/bin:/bin $variables $line") </dev/null >>$run/log 2>&1 &
 	echo $! >$run/scagent.pid ;;
 esac

@@ -274,6 +274,12 @@ cp "$work/scagent" "$root/root/scagent"
 in_a /root/scagent install || fail 'no agent is up'
 state_files | diff "$work/before" - || fail 'the agent has another identity or secret'
 
+step 'scagent install keeps variables, and hides their values'
+in_a env SCAGENT_SLOTS=3 'SCAGENT_TASK_ENV=TOKEN=a "b" $c 5%' /root/scagent install || fail 'no agent is up'
+in_a /root/scagent install || fail 'no agent is up'
+[ "$(in_a scagent submit -- printenv TOKEN)" = 'a "b" $c 5%' ] || fail 'the variable is lost'
+[ "$(in_a stat -c %a /etc/scagent/service.env)" = 600 ] || fail 'others can read the variables'
+
 step 'the package names the files of scagent install'
 cp "$debs/scagent_1.0.1_$arch.deb" "$root/root"
 in_a apt-get install -y "/root/scagent_1.0.1_$arch.deb" | tee "$work/installed"

@@ -11,7 +11,8 @@
 // local.go contains what differs on this machine. uninstall.go uses the same first script.
 //
 // options.go decides which options an agent gets, and installedoptions.go reads the options from a
-// service that is already installed.
+// service that is already installed. variables.go does the same for environment variables.
+// userunit.go keeps apart the settings of machines that share a home directory.
 //
 // program.go and directory.go read the binaries given with -binary, and kind.go chooses the right
 // one for each host.

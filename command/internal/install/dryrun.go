@@ -51,7 +51,7 @@ done
 
 		f := hostFacts{as: as, manager: systemd, secret: hostSecret{file: "/etc/scagent/secret"}}
 		options, _ := in.options.withOpen(f, in.options.forNewHost())
-		pl, err := newPlan(f, p, in.prefix, change, options)
+		pl, err := newPlan(f, p, in.prefix, change, options, nil)
 		if err != nil { // only happens if a package is installed
 			return err.Error()
 		}
@@ -77,6 +77,7 @@ func (in *installer) localDryRun(ctx context.Context) (string, error) {
 	if pl.change.text != "" {
 		pl.change.text = in.secret.placeholder()
 	}
+	pl.settings.hideSecrets()
 
 	upload := render.If(pl.newProgram, p.asInputOf(pl.upload())+"\n")
 	return fmt.Sprintf("cd %s\n%ssh <<'INSTALL'\n%sINSTALL\n", tasks.QuoteWord(in.dir), upload, pl.script()), nil

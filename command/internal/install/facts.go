@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -65,6 +66,14 @@ type hostFacts struct {
 	isSetOpen      bool   // the default configuration file or a variable of the service asks for no secret
 	hasRootService bool
 
+	variables variables // the file of the installed service's variables; nil if there is none
+
+	// These describe a user's service, see userunit.go.
+	machine          string // the machine ID; empty if there is none
+	sharedUnit       string // the unit, if it reads each machine's settings from a file
+	hasOtherMachines bool   // other machines with this home directory have the service
+	editedVariables  string // the assignments in the unit's drop-ins
+
 	// For a user, environment contains the serviceVariables of the installed service, or else those
 	// of the shell. loginPath is always the shell's PATH.
 	environment map[string]string
@@ -94,10 +103,11 @@ func (f *hostFacts) serviceFile() string {
 
 // hasOwnBinary reports whether the host had the binary before it had the service.
 func (f *hostFacts) hasOwnBinary() bool {
-	if f.installed == "" {
+	service := cmp.Or(f.sharedUnit, f.installed)
+	if service == "" {
 		return f.version != ""
 	}
-	return strings.Contains(f.installed, ownBinaryLine)
+	return strings.Contains(service, ownBinaryLine)
 }
 
 // absolute resolves a path that may be relative to the home directory.
@@ -123,6 +133,13 @@ func parseFacts(out string) hostFacts {
 		switch {
 		case key == "service":
 			f.installed += value + "\n"
+		case key == "shared-unit":
+			f.sharedUnit += value + "\n"
+		case key == "variable":
+			if f.variables == nil {
+				f.variables = variables{}
+			}
+			f.variables.read(value)
 		case key == "key":
 			kind, sum, _ := strings.Cut(value, " ")
 			f.secret.isToken = f.secret.isToken || kind == "scw1" && f.secret.sums == nil
@@ -140,6 +157,9 @@ func parseFacts(out string) hostFacts {
 	f.as = facts["as"]
 	f.manager = facts["manager"]
 	f.home = facts["home"]
+	f.machine = facts["machine"]
+	f.editedVariables = facts["edited-variables"]
+	_, f.hasOtherMachines = facts["other-machine"]
 	f.loginPath = facts["login-path"]
 	f.version, _, _ = strings.Cut(strings.TrimPrefix(facts["version"], "scagent "), " ") // scagent VERSION (…)
 	_, f.packaged = facts["packaged"]

@@ -41,6 +41,8 @@ type installed struct {
 	Options       []string `json:"options"`        // the agent's options
 	OptionsBefore []string `json:"options_before"` // the old service's options; nil if absent or unreadable
 	RunAs         string   `json:"run_as"`         // the user that runs tasks; empty unless a worker is up
+
+	variables, variablesBefore []string // the names of the agent's variables, and of the old service's
 }
 
 // String returns a one-line summary, followed by any log lines and hints.
@@ -102,7 +104,8 @@ func (in *installer) planFor(ctx context.Context, r *installed) (*plan, *program
 	options, note := in.options.withOpen(f, options)
 
 	change, secretErr := in.secretFor(f, options)
-	pl, err := newPlan(f, p, in.prefix, change, options)
+	ofAgent := in.options.variablesFor(&f)
+	pl, err := newPlan(f, p, in.prefix, change, options, ofAgent)
 	if err := cmp.Or(err, secretErr); err != nil { // a package matters more than its secret
 		return nil, nil, err
 	}
@@ -114,8 +117,11 @@ func (in *installer) planFor(ctx context.Context, r *installed) (*plan, *program
 	}
 
 	pl.optionsBefore = before
+	r.variables = ofAgent.names()
+	r.variablesBefore = f.agentVariables().names()
 	r.addNote(in.describeUser(&f))
 	r.addNote(note)
+	r.addNote(in.options.describeIgnored(options))
 	r.addNote(change.note)
 	return pl, p, nil
 }
@@ -204,7 +210,7 @@ func (r *installed) readOutput(out string) {
 	for _, line := range reported.FindAllStringSubmatch(out, -1) {
 		switch key, value := line[1], line[2]; key {
 		case "new":
-			r.Changed = append(r.Changed, value)
+			r.Changed = slices.Compact(append(r.Changed, value)) // a service may have two files
 		case "note":
 			r.addNote(value)
 		}

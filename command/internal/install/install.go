@@ -203,7 +203,7 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions, sh *sh
 	}
 
 	if in.isLocal() {
-		return in, in.chooseLocalPool(o, source)
+		return in, in.chooseLocalPool(e, o, source)
 	}
 	return in, in.choosePool(ctx, e, o, source)
 }

@@ -46,7 +46,7 @@ scagent-install version scagent v1.2.3 (go1.26, linux/arm64)
 }
 
 func TestInstallScriptForNewHost(t *testing.T) {
-	p, err := newPlan(emptyHost("root", systemd), testProgram, "/usr/local", secretChange{text: "sck1-x\n"}, []string{"-join", "10.0.0.1:44201", "-data", `note="50% $x"`})
+	p, err := newPlan(emptyHost("root", systemd), testProgram, "/usr/local", secretChange{text: "sck1-x\n"}, []string{"-join", "10.0.0.1:44201", "-data", `note="50% $x"`}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,13 +76,13 @@ write /etc/systemd/system/scagent.service 644 service <<'END'
 
 // A user's agent has its state in ~/.local/state, and the manager of a user has other targets.
 func TestServicesOfInstall(t *testing.T) {
-	root, user := systemdUnit("/opt/bin/scagent", nil, false), systemdUnit("%h/.local/bin/scagent", nil, true)
+	root, user := rootUnit("/opt/bin/scagent", nil), userUnit(&hostFacts{}, binPath, nil)
 	for _, c := range []struct {
 		name, text string
 		want, not  []string
 	}{
 		{"root", root, []string{"Type=notify", "ExecStart=/opt/bin/scagent agent", "StateDirectory=scagent", "WantedBy=multi-user.target"}, []string{"/usr/", "-config"}},
-		{"user", user, []string{"Type=notify", "ExecStart=%h/.local/bin/scagent agent", "TasksMax=infinity", "WantedBy=default.target"}, []string{"Directory", "/usr/"}},
+		{"user", user, []string{"Type=notify", "ExecStart=%h/.local/bin/scagent agent $AGENT_OPTIONS", "TasksMax=infinity", "WantedBy=default.target"}, []string{"Directory", "/usr/"}},
 		{"OpenRC", openrcScript("/opt/bin/scagent", nil), []string{"command=/opt/bin/scagent", "command_args='agent'", "respawn_max=0"}, []string{"/usr/bin", "-config"}},
 	} {
 		for _, line := range c.want {
@@ -99,7 +99,7 @@ func TestServicesOfInstall(t *testing.T) {
 }
 
 func TestInstallBelowPrefix(t *testing.T) {
-	p, err := newPlan(emptyHost("root", systemd), testProgram, "/opt", secretChange{}, nil)
+	p, err := newPlan(emptyHost("root", systemd), testProgram, "/opt", secretChange{}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestInstallSkipsUnchangedFiles(t *testing.T) {
 		{"other options", fakeProgram + "\n", "sck1-y\n", []string{"-slots", "2"}, "service", true},
 		{"the agent does not run", fakeProgram + "\n", "sck1-y\n", []string{"-slots", "2"}, "", true},
 	} {
-		p, err := newPlan(emptyHost("user", systemd), testProgram, "", secretChange{text: c.secret}, c.options)
+		p, err := newPlan(emptyHost("user", systemd), testProgram, "", secretChange{text: c.secret}, c.options, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -197,7 +197,7 @@ func TestInstallScriptsAreValidShell(t *testing.T) {
 	check("look", lookScript)
 	for _, as := range []string{"root", "sudo", "user"} {
 		for _, manager := range []string{systemd, openrc, ""} {
-			p, err := newPlan(emptyHost(as, manager), testProgram, "/usr/local", secretChange{text: "sck1-x\n"}, []string{"-name", "it's"})
+			p, err := newPlan(emptyHost(as, manager), testProgram, "/usr/local", secretChange{text: "sck1-x\n"}, []string{"-name", "it's"}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

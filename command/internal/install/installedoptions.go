@@ -16,7 +16,7 @@ import (
 
 var errNoAgentLine = errors.New(`the service doesn't have exactly one line that runs "scagent agent"`)
 
-// installedOptions returns the options of the agent in a service that systemdUnit or openrcScript has made.
+// installedOptions returns the options of the agent in a service that rootUnit or openrcScript has made.
 // It sees only the service's own file, not the drop-ins that systemctl edit creates.
 func installedOptions(service string) ([]string, error) {
 	if strings.Contains(service, "\ncommand_args=") {
@@ -47,7 +47,7 @@ var (
 	literalUnitWord = text.MustCompile(`^(?:"(?:[^"\\%$]|\\["\\]|%%|\$\$)*"|'[^'\\%$]*'|[^"'\\%$]|%%|\$\$)+$`)
 )
 
-// systemdOptions extracts the agent's options from a unit that systemdUnit wrote.
+// systemdOptions extracts the agent's options from a unit that rootUnit wrote.
 func systemdOptions(unit string) ([]string, error) {
 	lines := execStart.FindAllStringSubmatch(strings.ReplaceAll(unit, "\\\n", " "), -1)
 	if len(lines) != 1 || path.Base(lines[0][1]) != "scagent" {

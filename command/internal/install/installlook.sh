@@ -12,7 +12,19 @@ user=
 service=/etc/init.d/scagent
 [ ! -d /run/systemd/system ] || service=/etc/systemd/system/scagent.service
 [ ! -e $service ] || say root-service
-user_service=.config/systemd/user/scagent.service
+variables=/etc/scagent/service.env
+
+# Machines that share a home directory share a user's unit, which reads the settings of each from a file. A machine
+# without that file has no service, unless the unit once had common settings for all.
+user_unit=.config/systemd/user/scagent.service
+machines=.config/systemd/user/scagent.machines
+machine=$(systemd-id128 machine-id || cat /etc/machine-id)
+case $machine in *[!0-9a-f]*) machine= ;; esac
+user_variables=$machines/${machine:-unknown}
+user_service=$user_unit
+if grep -q 'scagent\.machines' $user_unit && [ ! -e "$user_variables" ]; then
+	user_service=$user_unit.common
+fi
 
 # A user who has only a service of their own keeps it, even with sudo.
 if [ "$(id -u)" = 0 ]; then
@@ -20,7 +32,7 @@ if [ "$(id -u)" = 0 ]; then
 elif $may_sudo && { [ -e $service ] || [ ! -e $user_service ]; } && sudo -n sh -c :; then
 	as=sudo
 else
-	as=user bin=.local/bin/scagent service=$user_service user=--user
+	as=user bin=.local/bin/scagent service=$user_service variables=$user_variables user=--user
 	export XDG_RUNTIME_DIR="${XDG_RUNTIME_DIR:-/run/user/$(id -u)}"
 fi
 say as $as
@@ -48,11 +60,15 @@ if [ -e $service ]; then
 	say service # even if the file is empty or unreadable
 	$sudo sh -c "sed 's/^/scagent-install service /' $service"
 	echo
+	$sudo sh -c "sed 's/^/scagent-install variable /' $variables"
+	echo
 fi
 
 # setting NAME VALUE prints a variable of the installed service, or VALUE if there is no service.
 setting() {
-	if [ -e $service ]; then
+	if [ -e $service ] && [ -e "$variables" ]; then
+		sed -n "s/^$1=\"\(.*\)\"\$/\1/p" "$variables" | sed 's/\\\(.\)/\1/g'
+	elif [ -e $service ]; then
 		sed -n "s/^Environment=\"$1=\(.*\)\"\$/\1/p" $service | sed 's/%%/%/g; s/\\\(.\)/\1/g'
 	else
 		printf %s "$2"
@@ -60,6 +76,14 @@ setting() {
 }
 config=/etc/scagent
 if [ $as = user ]; then
+	say machine "$machine"
+	for file in "$machines"/*; do
+		[ ! -e "$file" ] || [ "$file" = "$variables" ] || say other-machine
+	done
+	! grep -q 'scagent\.machines' $user_unit || sed 's/^/scagent-install shared-unit /' $user_unit
+	echo
+	say edited-variables "$(sed -n 's/^Environment=//p' $user_unit.d/*.conf | tr '\n' ' ')"
+
 	config_home=$(setting XDG_CONFIG_HOME "$XDG_CONFIG_HOME")
 	config=${config_home:-.config}/scagent
 	say login-path "$login_path"

@@ -48,6 +48,12 @@ keep_old() {
 	cmp -s "$1.new" "$1" || (umask 077; sed '/^#/d' "$1" >"$2")
 }
 
+# keep_common UNIT copies a user's unit that has the same settings for all machines, before it is replaced. Other
+# machines with this home directory take their settings from the copy when they are upgraded.
+keep_common() {
+	[ ! -e "$1" ] || grep -q 'scagent\.machines' "$1" || cp -p "$1" "$1.common"
+}
+
 # program installs the program that was copied to $bin.new.
 program() {
 	chmod 755 $bin.new

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/secret"
-	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
 // localHost is the name of this machine in the output.
@@ -25,9 +24,9 @@ func checkLocalSystem(goos string) error {
 	return errors.New("scagent manages services only with systemd and OpenRC; hint: have this system run \"scagent agent\" at boot, see docs/reference/platforms.md")
 }
 
-// chooseLocalPool makes a service on this machine use the pool and the jobs of the user's commands.
+// chooseLocalPool makes a service on this machine use the user's pool, jobs and variables.
 // The agent finds or creates the default secret itself, so that stays replaceable.
-func (in *installer) chooseLocalPool(o *installOptions, source *secret.Source) (err error) {
+func (in *installer) chooseLocalPool(e *cmdutil.Env, o *installOptions, source *secret.Source) (err error) {
 	in.home = source.Env
 	if in.options.open, err = prefersOpen(source); err != nil {
 		return err
@@ -37,25 +36,7 @@ func (in *installer) chooseLocalPool(o *installOptions, source *secret.Source) (
 			return err
 		}
 	}
-
-	// A service doesn't inherit the variables of the user's shell.
-	for _, flag := range []string{"cluster", "config", "secret-file", "state-dir"} {
-		value := source.Env.Getenv(agentcmd.EnvName(flag))
-		if value == "" || flag == "secret-file" && o.secretFile != "" {
-			continue
-		}
-
-		if flag != "cluster" {
-			if value, err = filepath.Abs(value); err != nil {
-				return err
-			}
-		}
-		if _, err := parseAgentOptions([]string{"-" + flag, value}); err != nil {
-			return fmt.Errorf("%s: %w", agentcmd.EnvName(flag), err)
-		}
-		in.options.inherited = append(in.options.inherited, [2]string{flag, value})
-	}
-	return nil
+	return in.options.inherit(e, o)
 }
 
 // checkLocalHost returns an error if the service can't run on this machine, or not yet.

@@ -21,9 +21,9 @@ func TestLocalServiceGetsUsersSettings(t *testing.T) {
 
 	status, out := op.run("-dry-run", "--", "-slots", "2")
 	for _, line := range []string{
-		`Environment="PATH=` + op.vars["PATH"] + `"`,
-		`Environment="XDG_STATE_HOME=/a \"50%%\""`,
-		"ExecStart=%h/.local/bin/scagent agent -slots 2 -cluster render -secret-file /keys/pool",
+		`PATH="` + op.vars["PATH"] + `"`,
+		`XDG_STATE_HOME="/a \"50%\""`,
+		`AGENT_OPTIONS="-slots 2 -cluster render -secret-file /keys/pool"`,
 	} {
 		if status != 0 || !strings.Contains(out, "\n"+line+"\n") {
 			t.Errorf("install -dry-run = %d, and lacks %s:\n%s", status, line, out)
@@ -37,23 +37,22 @@ func TestLocalServiceGetsUsersSettings(t *testing.T) {
 func TestLocalServiceOfOpenUserIsOpen(t *testing.T) {
 	op := newOperator(t)
 	op.vars[secret.OpenVariable] = "true"
-	if _, out := op.run("-dry-run"); !strings.Contains(out, "scagent agent -open\n") {
+	if _, out := op.run("-dry-run"); !strings.Contains(out, `AGENT_OPTIONS="-open"`) {
 		t.Errorf("the service lacks -open:\n%s", out)
 	}
 }
 
 func TestOnlyLocalInstallReplacesPath(t *testing.T) {
 	op, host := newOperator(t), newMachine(t)
-	unit := withEnvironment(systemdUnit("%h/"+binPath, nil, true), map[string]string{
-		"PATH":            `/my "5%" \tools:/bin`,
-		"XDG_CONFIG_HOME": host.path("my config"),
-	})
+	unit := commonUnit(nil, `Environment="PATH=/my \"5%%\" \\tools:/bin"`, `Environment="XDG_CONFIG_HOME=`+host.path("my config")+`"`)
 	host.write(unitPath, unit, 0o644)
 	host.write("sudo", "#!/bin/sh\n", 0o755) // doesn't lead to a second service
 
-	op.mustInstall(host)
-	if got := host.read(unitPath); got != unit {
-		t.Errorf("after a remote install, the unit is\n%s\nwant\n%s", got, unit)
+	for range 2 { // from the unit, and then from the machine's file
+		op.mustInstall(host)
+		if got, want := host.facts().variables["PATH"], `/my "5%" \tools:/bin`; got != want {
+			t.Errorf("after a remote install, PATH is %s, want %s", got, want)
+		}
 	}
 	if got := host.read("my config/scagent/secret"); got != op.read(secretPath) {
 		t.Errorf("the secret of the service is %q, want ours", got)
@@ -61,7 +60,7 @@ func TestOnlyLocalInstallReplacesPath(t *testing.T) {
 
 	op.write(unitPath, unit, 0o644)
 	_, out := op.run("-dry-run")
-	if !strings.Contains(out, `"PATH=`+op.vars["PATH"]+`"`) || !strings.Contains(out, `/my config"`) {
+	if !strings.Contains(out, `PATH="`+op.vars["PATH"]+`"`) || !strings.Contains(out, `/my config"`) {
 		t.Errorf("want the current PATH and the installed XDG_CONFIG_HOME in\n%s", out)
 	}
 }

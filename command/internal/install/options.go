@@ -16,7 +16,9 @@ type optionRules struct {
 	guest bool     // add -guest
 	open  bool     // this host's pool is open, so add -open
 
-	inherited [][2]string // for this machine, the flags and values that the user has set as variables
+	// These come from the user's shell, and are only for this machine.
+	inherited [][]string // options, each as its flag and any value
+	variables variables
 }
 
 // forNewHost returns the options for a host without a service.
@@ -26,12 +28,7 @@ func (r *optionRules) forNewHost() []string {
 		options = r.given
 	}
 
-	for _, flag := range r.inherited {
-		if !hasFlag(options, flag[0]) {
-			options = slices.Concat(options, []string{"-" + flag[0], flag[1]})
-		}
-	}
-	return r.withGuest(options)
+	return r.withGuest(slices.Concat(options, slices.Concat(r.inherited...)))
 }
 
 // forHost returns the options that the agent on a host should get. before contains the options of
@@ -42,7 +39,7 @@ func (r *optionRules) forHost(f hostFacts) (options, before []string, err error)
 		return r.forNewHost(), nil, nil
 	}
 
-	before, err = installedOptions(f.installed)
+	before, err = f.installedOptions()
 	if r.given != nil {
 		return r.forNewHost(), before, nil
 	}
@@ -51,7 +48,8 @@ func (r *optionRules) forHost(f hostFacts) (options, before []string, err error)
 	}
 
 	options = before
-	if !f.secret.isShared() && !f.isSetOpen && !isOpen(options) && !namesOtherSecret(&f, options) {
+	hasOwnPool := f.secret.isShared() || namesOtherSecret(&f, options) || f.variables[agentcmd.EnvName("join")] != ""
+	if !hasOwnPool && !f.isSetOpen && !isOpen(options) {
 		options = r.withJoin(options)
 	}
 	return r.withGuest(options), before, nil
@@ -131,8 +129,8 @@ func (r *installed) settings() string {
 		options = "options: " + list(r.Options)
 	}
 
-	if !r.Up {
-		return options
+	if r.Up {
+		options += " (" + cmp.Or(render.Prefixed("tasks run as user ", r.RunAs), "the agent runs no tasks") + ")"
 	}
-	return options + " (" + cmp.Or(render.Prefixed("tasks run as user ", r.RunAs), "the agent runs no tasks") + ")"
+	return options + describeVariables(r.variables, r.variablesBefore)
 }

@@ -35,8 +35,8 @@ func FuzzInstalledOptions(f *testing.F) {
 
 		want := []string{"-name", word, "-slots", "3", "-data", word}
 		for _, service := range []string{
-			systemdUnit("/opt/bin/scagent", want, false),
-			systemdUnit("%h/.local/bin/scagent", want, true),
+			rootUnit("/opt/bin/scagent", want),
+			commonUnit(want),
 			openrcScript("/opt/bin/scagent", want),
 		} {
 			got, err := installedOptions(factsWith(service).installed)
@@ -83,7 +83,7 @@ func TestUpgradeAddsJoinOnlyWithFirstSecret(t *testing.T) {
 		{"it has a configuration", "-config /etc/a", "-join 10.0.0.1:1", false, "-config /etc/a"},
 		{"another cluster", "", "-cluster a -join 10.0.0.1:1", false, ""},
 	} {
-		host := factsWith(systemdUnit("/bin/scagent", strings.Fields(c.installed), false))
+		host := factsWith(rootUnit("/bin/scagent", strings.Fields(c.installed)))
 		host.secret.exists = c.hasSecret
 
 		got, _, err := (&optionRules{pool: strings.Fields(c.pool)}).forHost(host)
@@ -130,11 +130,11 @@ func TestUpgradeKeepsOptionsUnlessTheyAreGiven(t *testing.T) {
 		args             []string
 		said, line, news string
 	}{
-		{[]string{"--", "-name", "5% off"}, "options: -name '5% off'", `-name "5%% off"`, "new: program, service"},
-		{nil, "options kept: -name '5% off'", `-name "5%% off"`, "nothing is new"},
-		{[]string{"-guest"}, "options changed from -name '5% off' to -name '5% off' -guest", "-guest", "new: service"},
+		{[]string{"--", "-name", "5% off"}, "options: -name '5% off'", `-name \"5% off\""`, "new: program, service"},
+		{nil, "options kept: -name '5% off'", `-name \"5% off\""`, "nothing is new"},
+		{[]string{"-guest"}, "options changed from -name '5% off' to -name '5% off' -guest", `-guest"`, "new: service"},
 		{nil, "options kept: -name '5% off' -guest", "CPUWeight=5", "nothing is new"},
-		{[]string{"--"}, "options changed from -name '5% off' -guest to none", "scagent agent", "new: service"},
+		{[]string{"--"}, "options changed from -name '5% off' -guest to none", `AGENT_OPTIONS=""`, "new: service"},
 	} {
 		c := cmdtest.NewConsole("")
 		status := cmdtest.Run(&c.Env, append([]string{"install", "-addr", addr, "-no-secret", "-ssh", home + "/ssh", "web1"}, step.args...))
@@ -144,9 +144,10 @@ func TestUpgradeKeepsOptionsUnlessTheyAreGiven(t *testing.T) {
 			t.Fatalf("install %q = %d, %q, %q; want %q and %q", step.args, status, c.Out.String(), c.Err.String(), step.news, said)
 		}
 
-		unit, err := os.ReadFile(home + "/.config/systemd/user/scagent.service")
-		if err != nil || !strings.Contains(string(unit), step.line+"\n") {
-			t.Fatalf("after install %q, no line ends with %s: %v\n%s", step.args, step.line, err, unit)
+		host := &machine{t, home}
+		service := host.read(unitPath) + host.read(host.facts().variablesFile())
+		if !strings.Contains(service, step.line+"\n") {
+			t.Fatalf("after install %q, no line ends with %s:\n%s", step.args, step.line, service)
 		}
 	}
 }

@@ -14,20 +14,22 @@ type plan struct {
 	bin         string
 	newProgram  bool // the binary has to be uploaded
 	change      secretChange
-	options     []string // the agent's options
-	serviceText string   // empty if there is no service manager
+	options     []string  // the agent's options
+	settings    variables // the contents of the variables file; empty if the service needs none
+	serviceText string    // empty if there is no service manager
 
 	optionsBefore []string // the installed service's options; nil if absent or unreadable
 }
 
 // newPlan returns the plan for a host. When installing as root, the binary goes into prefix/bin.
-func newPlan(f hostFacts, p *program, prefix string, change secretChange, options []string) (*plan, error) {
+func newPlan(f hostFacts, p *program, prefix string, change secretChange, options []string, ofAgent variables) (*plan, error) {
 	pl := &plan{
 		hostFacts:  f,
 		bin:        prefix + "/bin/scagent",
 		newProgram: !p.isSame(f.version),
 		change:     change,
 		options:    options,
+		settings:   ofAgent,
 	}
 	switch {
 	case f.as == "user":
@@ -38,11 +40,16 @@ func newPlan(f hostFacts, p *program, prefix string, change secretChange, option
 
 	switch {
 	case f.manager == systemd && f.as == "user":
-		pl.serviceText = withEnvironment(systemdUnit("%h/"+pl.bin, options, true), f.environment)
+		pl.serviceText = userUnit(&f, pl.bin, options)
+		pl.settings = machineVariables(&f, options, ofAgent)
 	case f.manager == systemd:
-		pl.serviceText = systemdUnit(pl.bin, options, false)
+		pl.serviceText = rootUnit(pl.bin, options)
 	case f.manager == openrc:
 		pl.serviceText = openrcScript(pl.bin, options)
+	}
+
+	if f.as != "user" && len(ofAgent) > 0 {
+		pl.serviceText = withRootVariables(pl.serviceText, f.manager)
 	}
 	if pl.serviceText != "" && f.hasOwnBinary() {
 		pl.serviceText += ownBinaryLine
@@ -70,7 +77,24 @@ func (p *plan) script() string {
 	}
 	text += p.change.steps(p.secret.file)
 	if p.serviceText != "" {
+		text += p.variableSteps()
 		text += fmt.Sprintf("write %s %s service <<'END'\n%sEND\nstart\n", p.serviceFile(), map[string]string{systemd: "644", openrc: "755"}[p.manager], p.serviceText)
 	}
 	return text + "} </dev/null\n"
+}
+
+// variableSteps returns the steps that write or remove the file with the service's variables.
+func (p *plan) variableSteps() string {
+	steps := ""
+	if p.as == "user" {
+		steps += "keep_common " + p.serviceFile() + "\n"
+	}
+
+	switch {
+	case len(p.settings) > 0:
+		steps += fmt.Sprintf("write %s 600 service <<'END'\n%sEND\n", p.variablesFile(), p.settings.text())
+	case p.variables != nil:
+		steps += "rm -f " + p.variablesFile() + "\n"
+	}
+	return steps
 }

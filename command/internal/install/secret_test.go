@@ -34,6 +34,7 @@ func newMachine(t *testing.T) *machine {
 		"ssh":            homeSSH,
 		"program":        fakeProgram + "[ $1 != version ] || echo scagent v1\n",
 		"systemctl":      fakeManager,
+		"systemd-id128":  "#!/bin/sh\necho aa\n",
 		"loginctl":       "#!/bin/sh\n",
 		"id":             "#!/bin/sh\necho 1000\n",
 		"sudo":           "#!/bin/sh\nexit 1\n",
@@ -70,7 +71,7 @@ func (m *machine) read(name string) string {
 
 // options returns the options of the installed service.
 func (m *machine) options() string {
-	options, _ := installedOptions(m.read(unitPath))
+	options, _ := m.facts().installedOptions()
 	return shellLine(options)
 }
 
@@ -101,6 +102,12 @@ func (op *operator) run(args ...string) (int, string) {
 	op.t.Helper()
 	c := cmdtest.NewConsole("")
 	c.Vars = op.vars
+	c.Environ = func() (all []string) {
+		for name, value := range op.vars {
+			all = append(all, name+"="+value)
+		}
+		return all
+	}
 	c.FindAgent = func(string) (*client.Client, error) {
 		if op.agent == "" {
 			return nil, home.ErrNoAgent
@@ -321,7 +328,7 @@ func TestOpenPoolsStayOpen(t *testing.T) {
 	variable := func(op *operator, _ *machine) { op.vars[secret.OpenVariable] = "true" }
 	service := func(options ...string) func(*operator, *machine) {
 		return func(_ *operator, host *machine) {
-			host.write(unitPath, systemdUnit("%h/"+binPath, options, true), 0o644)
+			host.write(unitPath, commonUnit(options), 0o644)
 		}
 	}
 	agent := func(posture string, release uint8) func(*operator, *machine) {
@@ -403,7 +410,7 @@ func TestContradictionsChangeNothing(t *testing.T) {
 	wantFailure("doesn't use your default secret")
 
 	op.write("pool", textOf(newChain()), 0o600)
-	host.write(unitPath, systemdUnit("%h/"+binPath, []string{"-open"}, true), 0o644)
+	host.write(unitPath, commonUnit([]string{"-open"}), 0o644)
 	wantFailure("is set to be open", "-secret-file", op.path("pool"))
 
 	host.write(secretPath, textOf(newChain()), 0o600)

@@ -34,23 +34,6 @@ const (
 	ownBinaryLine = "# The binary was here before this service, so scagent uninstall keeps it.\n"
 )
 
-// serviceVariables are the variables that a user's service gets from the user's shell. With them,
-// tasks find the user's programs, and the agent finds the user's secret, jobs and caches.
-var serviceVariables = []string{"PATH", "XDG_CONFIG_HOME", "XDG_STATE_HOME", "XDG_CACHE_HOME"}
-
-// withEnvironment adds the serviceVariables that have a value to a unit. lookScript reads them back.
-func withEnvironment(unit string, values map[string]string) string {
-	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%")
-
-	lines := ""
-	for _, name := range serviceVariables {
-		if values[name] != "" {
-			lines += `Environment="` + name + "=" + escape.Replace(values[name]) + "\"\n"
-		}
-	}
-	return strings.Replace(unit, "\nExecStart=", "\n"+lines+"ExecStart=", 1)
-}
-
 // guestLines are added to the unit of a -guest agent, so that it yields to other programs. They
 // move it to the root slice, because a weight only counts among the cgroups in one slice, and
 // users' programs are in other slices.
@@ -60,23 +43,31 @@ CPUWeight=5
 IOWeight=5
 `
 
-// systemdUnit returns the systemd unit that runs the agent with the given options. If user is set,
-// it returns a user unit rather than a system unit.
-func systemdUnit(bin string, options []string, user bool) string {
+// rootUnit returns the unit of root's service, which runs the agent with the given options.
+func rootUnit(bin string, options []string) string {
 	start := bin + " agent"
 	for _, o := range options {
 		start += " " + systemdQuote(o)
 	}
+	return systemdUnit(start, isGuest(options))
+}
 
+// systemdUnit returns a system unit whose ExecStart is start.
+func systemdUnit(start string, hasGuestLines bool) string {
 	unit := packageLines.ReplaceAllString(serviceUnit, "")
-	if isGuest(options) {
+	if hasGuestLines {
 		unit = strings.Replace(unit, "TasksMax=infinity\n", "TasksMax=infinity\n"+guestLines, 1)
-	}
-	if user {
-		unit = strings.Replace(rootLines.ReplaceAllString(unit, ""), "multi-user.target", "default.target", 1)
 	}
 	return installedMark + " For settings of this host: systemctl edit scagent\n" +
 		strings.Replace(unit, "/usr/bin/scagent agent -config /etc/scagent/config.json", start, 1)
+}
+
+// withRootVariables makes root's service read rootVariablesFile, and fail if that file is missing.
+func withRootVariables(service, manager string) string {
+	if manager == openrc {
+		return strings.Replace(service, "\nstart_pre() {\n", "\nstart_pre() {\n\tset -a; . "+rootVariablesFile+" || return 1; set +a\n", 1)
+	}
+	return strings.Replace(service, "\nExecStart=", "\nEnvironmentFile="+rootVariablesFile+"\nExecStart=", 1)
 }
 
 // plainWord matches words that need no quotes in a unit or in a shell.

@@ -75,14 +75,16 @@ func uninstall(ctx context.Context, sh *shell, host string) (string, error) {
 		return "", err
 	}
 
-	isOurs := strings.Contains(f.installed, installedMark)
+	service := cmp.Or(f.sharedUnit, f.installed)
+	isOnlyElsewhere := f.hasOtherMachines && f.variables == nil && !f.isRunning
+	isOurs := strings.Contains(service, installedMark) && !isOnlyElsewhere
 	switch {
 	case isOurs && f.manager == "":
 		return "", errors.New("can't reach the service manager, so nothing was removed; hint: log in directly rather than with su")
 	case isOurs:
 	case f.packaged:
 		return "", errors.New("scagent was installed as a package; hint: remove it with the package manager")
-	case f.installed != "":
+	case f.installed != "" && !isOnlyElsewhere:
 		return "", errors.New("its service wasn't installed by \"scagent install\", so nothing was removed")
 	case f.as == "user" && f.hasRootService:
 		return "", errors.New("the service belongs to root; hint: run this on that host: sudo scagent uninstall")
@@ -90,10 +92,10 @@ func uninstall(ctx context.Context, sh *shell, host string) (string, error) {
 		return "no service is installed, so nothing was removed", nil
 	}
 
-	script := fmt.Sprintf("{\nas=%s manager=%s\n%sremove_service %s\n", f.as, f.manager, uninstallSteps, f.serviceFile())
+	script := fmt.Sprintf("{\nas=%s manager=%s\n%sremove_service %s %s\n", f.as, f.manager, uninstallSteps, f.serviceFile(), f.variablesFile())
 	summary := "removed the service"
 
-	bin := installedBinary(f.installed)
+	bin := installedBinary(service)
 	switch {
 	case bin == "": // somebody has edited the service
 	case f.packaged && bin == "/usr/bin/scagent": // the package has replaced it
@@ -104,8 +106,14 @@ func uninstall(ctx context.Context, sh *shell, host string) (string, error) {
 		summary += " and " + f.absolute(bin)
 	}
 
-	if _, err := sh.run(ctx, host, f.shell(), strings.NewReader(script+"} </dev/null\n")); err != nil {
+	out, err := sh.run(ctx, host, f.shell(), strings.NewReader(script+"} </dev/null\n"))
+	if err != nil {
 		return "", err
+	}
+
+	if strings.Contains(out, "scagent-install shared") {
+		summary = "removed the service from this machine, but not the unit and the binary, which the machines in " +
+			f.absolute(machinesDir) + " still use"
 	}
 	return summary + "; " + describeKept(&f), nil
 }
@@ -118,7 +126,7 @@ func describeKept(f *hostFacts) string {
 	}
 	secretFile := render.If(f.secret.exists, f.secret.file)
 
-	options, _ := installedOptions(f.installed) // nil if they are unreadable
+	options, _ := f.installedOptions() // nil if they are unreadable
 	if o, err := parseAgentOptions(options); err == nil {
 		jobs = cmp.Or(o.StateDir, jobs)
 		secretFile = cmp.Or(o.SecretFile, secretFile)

@@ -61,8 +61,8 @@ func TestUninstallLeavesOtherServicesAlone(t *testing.T) {
 
 func TestInstalledBinary(t *testing.T) {
 	for service, want := range map[string]string{
-		systemdUnit("/opt/bin/scagent", nil, false):    "/opt/bin/scagent",
-		systemdUnit("%h/"+binPath, nil, true):          binPath,
+		rootUnit("/opt/bin/scagent", nil):              "/opt/bin/scagent",
+		userUnit(&hostFacts{}, binPath, nil):           binPath,
 		openrcScript("/usr/local/bin/scagent", nil):    "/usr/local/bin/scagent",
 		"ExecStart=/bin/nice /opt/bin/scagent agent\n": "",
 	} {

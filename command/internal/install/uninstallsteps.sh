@@ -8,17 +8,28 @@ if [ $as = user ]; then
 	user=--user
 fi
 
-# remove_service FILE stops the agent, and removes its service.
+# remove_service FILE VARIABLES stops the agent, and removes its service. If other machines with this home directory
+# use the service, it removes only this machine's VARIABLES, and ends the script.
 remove_service() {
 	case $manager in
 	systemd)
 		systemctl $user stop scagent
-		systemctl $user --quiet disable scagent
-		rm "$1"
-		systemctl $user daemon-reload
 		systemctl $user reset-failed scagent 2>/dev/null || true ;;
+	openrc) rc-service --ifstarted scagent stop ;;
+	esac >&2
+
+	rm -f "$2"
+	if [ $as = user ] && [ -d "${2%/*}" ] && ! rmdir "${2%/*}" 2>/dev/null; then
+		echo "scagent-install shared"
+		exit
+	fi
+
+	case $manager in
+	systemd)
+		systemctl $user --quiet disable scagent
+		rm -f "$1" "$1.common"
+		systemctl $user daemon-reload ;;
 	openrc)
-		rc-service --ifstarted scagent stop
 		rc-update -q delete scagent default || true # it may be in no runlevel
 		rm "$1" ;;
 	esac >&2
