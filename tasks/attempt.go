@@ -31,6 +31,9 @@ type Attempt struct {
 	// that it needs is missing (see Cause.MissingProgram). The master then assigns the task again.
 	MayDecline bool
 
+	// IsLast is true if the task has no retries left.
+	IsLast bool
+
 	// SideBySide is true if other tasks of the same list may run on this worker at the same time.
 	SideBySide bool
 

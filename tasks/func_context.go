@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 )
@@ -17,6 +18,10 @@ type Info struct {
 	// Logger writes to the log of the agent that runs the function, and adds the task, the attempt
 	// and the caller to each record.
 	Logger *slog.Logger
+
+	// LastAttempt is true if the call has no retries left (see CallOptions.Retry). An earlier attempt
+	// can end the call too, with NoRetry. IsFinalFailure covers both cases.
+	LastAttempt bool
 }
 
 type infoKey struct{}
@@ -30,6 +35,8 @@ func withInfo(ctx context.Context, a *Attempt) context.Context {
 		Caller:   a.Caller,
 		CallerID: a.CallerID,
 		Logger:   a.Logger,
+
+		LastAttempt: a.IsLast,
 	}
 	if a.Task != nil {
 		i.Function = a.Task.Name
@@ -68,6 +75,23 @@ func FromContext(ctx context.Context) Info {
 		i.Logger = i.Logger.With("task", i.Task.String(), "attempt", i.Attempt, "caller", i.Caller)
 	}
 	return i
+}
+
+// IsFinalFailure reports whether err makes the call that ctx belongs to fail for good, because it has
+// no retries left or err rules out a retry. Middleware can use it to raise an alert only once. It
+// returns false if err is nil, if the call was cancelled, or if its worker is stopping.
+func IsFinalFailure(ctx context.Context, err error) bool {
+	if err == nil {
+		return false
+	}
+
+	stop, isStopped := errors.AsType[*StopError](context.Cause(ctx))
+	if isStopped && stop.Reason != StopTimeout {
+		return false
+	}
+
+	i, _ := ctx.Value(infoKey{}).(Info)
+	return i.LastAttempt || FailureOf(err).Fault == FaultFinal
 }
 
 type metadataKey struct{}

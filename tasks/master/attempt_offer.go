@@ -285,5 +285,6 @@ func (t *task) terms() wire.Terms {
 		Lease:    t.offeredLease(),
 
 		OneAtATime: t.run.FromInputs() && t.run.atOnceLocked() == 1,
+		IsLast:     int(t.retries) >= t.options().Retry,
 	}
 }

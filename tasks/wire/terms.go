@@ -17,6 +17,7 @@ type Terms struct {
 
 	MayDecline bool // the worker may return the command unstarted if a program is missing
 	OneAtATime bool // the run is a batch whose tasks never overlap
+	IsLast     bool // the task has no retries left
 }
 
 // The flags of terms. A receiver ignores others.
@@ -27,6 +28,7 @@ const (
 	flagLease      = 1 << 3
 	flagDecline    = 1 << 4
 	flagOneAtATime = 1 << 5
+	flagLast       = 1 << 6
 )
 
 // appendChangedTermsLocked appends a terms frame if t differs from the terms last sent. The caller
@@ -44,6 +46,7 @@ func appendTerms(b []byte, t Terms) []byte {
 	b, at := begin(b, typeTerms)
 	flags := flagIf(t.Forced, flagForced) | flagIf(t.Detached, flagDetached) | flagIf(t.Batch, flagBatch)
 	flags |= flagIf(t.Lease > 0, flagLease) | flagIf(t.MayDecline, flagDecline) | flagIf(t.OneAtATime, flagOneAtATime)
+	flags |= flagIf(t.IsLast, flagLast)
 
 	b = append(b, flags)
 	b = binary.BigEndian.AppendUint64(b, uint64(max(t.GiveUp, 0)))
@@ -65,6 +68,7 @@ func decodeTerms(b []byte, t *Terms) bool {
 	t.Batch = flags&flagBatch != 0
 	t.MayDecline = flags&flagDecline != 0
 	t.OneAtATime = flags&flagOneAtATime != 0
+	t.IsLast = flags&flagLast != 0
 	t.GiveUp = time.Duration(d.u64())
 
 	t.Lease = 0

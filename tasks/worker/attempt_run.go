@@ -212,6 +212,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		IsPinned: w.cfg.IsPinned,
 	}
 	at.MayDecline = a.terms.MayDecline && !a.hasLiveInput()
+	at.IsLast = a.terms.IsLast
 	at.SideBySide = a.isSideBySide
 
 	if p := a.preparation; p != nil {

@@ -27,6 +27,7 @@ type request struct {
 	Metadata, Env          map[string]string
 	Task, Run              []byte
 	Attempt                uint32
+	IsLast                 bool
 	Node, Caller, CallerID string
 	Timeout                time.Duration // the time remaining; 0 means no timeout
 }
@@ -52,6 +53,7 @@ func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 		Task:     a.ID[:],
 		Run:      a.Run[:],
 		Attempt:  a.N,
+		IsLast:   a.IsLast,
 		Node:     a.Node,
 		Caller:   a.Caller,
 		CallerID: a.CallerID,
@@ -118,6 +120,7 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 		ID:       tasks.ID(r.Task),
 		Run:      tasks.ID(r.Run),
 		N:        r.Attempt,
+		IsLast:   r.IsLast,
 		Node:     r.Node,
 		Caller:   r.Caller,
 		CallerID: r.CallerID,
