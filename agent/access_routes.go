@@ -43,14 +43,15 @@ func (a *Agent) publicServer() *http.Server {
 	switch {
 	case a.term != nil:
 		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.contents.Blobs).ServeHTTP)
-	case a.siblingsOfHost != nil:
+	case a.siblingsOfHost != nil || a.cfg.Program != "":
 		takesJobs := a.owners.PoolHandler(backend{a}, a.contents.Blobs)
-		s.Handle(server.PoolPrefix, reach.Submitters, a.siblingsOfHost.route(a.conns.Sender, takesJobs, a.owners.Handler(backend{a})))
+		s.Handle(server.PoolPrefix, reach.Submitters, a.routeByProgram(takesJobs, a.owners.Handler(backend{a})))
 	default:
 		owned := a.owners.Handler(backend{a}).ServeHTTP
 		s.Handle(server.OwnedTasks, reach.Submitters, owned)
 		s.Handle(server.OwnedRuns, reach.Submitters, owned)
 	}
+	s.Handle("GET "+argumentPath+"{id}", reach.Submitters, server.Func(a.serveArgument).ServeHTTP)
 	if a.keeper != nil {
 		s.Handle(keeper.Path, reach.Submitters, a.keeper.Handler().ServeHTTP)
 

@@ -14,6 +14,12 @@ import (
 
 // Submit is like Agent.Submit, but also accepts a job with Options.Limits.
 func (b backend) Submit(ctx context.Context, s tasks.Submission) (*master.Run, error) {
+	release, err := b.claimKeyOfRetry(ctx, &s)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
 	return b.submit(ctx, s)
 }
 
@@ -115,6 +121,9 @@ func (b backend) Named(name string, owner ownership.Identity) []master.NamedJob 
 func (b backend) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) {
 	return b.master.ChangeLimit(ctx, owner, limit)
 }
+
+// FreeKey implements jobs.Backend.
+func (b backend) FreeKey(id tasks.ID) (tasks.ID, bool) { return b.master.FreeKey(id) }
 
 // Removal implements jobs.Backend.
 func (b backend) Removal(run tasks.ID) *tasks.Removal { return b.master.Removal(run) }

@@ -61,24 +61,42 @@ type JobFilter struct {
 	Limit int
 	// Owner selects the jobs of one user, written as USER@HOST. Default: all users.
 	Owner string
+
+	// State selects the jobs whose newest result is in this state, so a failed job that has
+	// succeeded in a retry is done. For a job with several tasks, one such task is enough.
+	// Default: all states.
+	State tasks.State
+	// Function selects the jobs that call the Go function with this name. Default: all jobs.
+	Function string
+	// Key selects the jobs with this key. There may be several, because a failed job frees its key.
+	// Default: all jobs.
+	Key string
 }
 
-// ErrIncompleteList is returned by Jobs.List if the keepers or another copy of the program don't
-// answer. List still returns the jobs that are stored elsewhere.
-var ErrIncompleteList = errors.New("the list is incomplete, because the keepers aren't responding; hint: check them with: scagent keep")
+// ErrIncompleteList is returned by Jobs.List if the keepers, or another copy or replica of the
+// program, don't answer. List still returns the jobs that are stored elsewhere.
+var ErrIncompleteList = errors.New("the list is incomplete, because the keepers or a replica of the program didn't respond; hint: check them with: scagent members")
 
-// List returns the jobs stored by this agent, by other copies of the program and by the keepers,
-// oldest first. If one of them doesn't answer, it returns the other jobs together with
-// ErrIncompleteList. The error wraps tasks.ErrBadOptions if f.Limit is out of range.
+// List returns the jobs that pass f, oldest first. It covers this agent, the keepers, and the
+// program's other copies and live replicas. If one of them doesn't answer, it returns the other jobs
+// together with ErrIncompleteList. The error wraps tasks.ErrBadOptions if f.Limit or f.State is invalid.
 func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 	if f.Limit < 0 || f.Limit > jobs.MaxListed {
 		return nil, fmt.Errorf("%w: Limit is %d, expected 0 to %d", tasks.ErrBadOptions, f.Limit, jobs.MaxListed)
 	}
 
+	filter := jobs.Filter{Limit: f.Limit, Owner: ownership.Identity{Owner: f.Owner}, Rounds: true, Function: f.Function, Key: f.Key}
+	switch {
+	case f.State == tasks.StateQueued, f.State == tasks.StateRunning, f.State.Final():
+		filter.States = []tasks.State{f.State}
+	case f.State != "":
+		return nil, fmt.Errorf("%w: State is %.80q, expected a constant such as tasks.StateFailed", tasks.ErrBadOptions, f.State)
+	}
+
 	list, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (jobs.List[api.RunSummary], error) {
-		return j.a.service.List(ctx, jobs.Filter{Limit: f.Limit, Owner: ownership.Identity{Owner: f.Owner}, Rounds: true})
+		return j.a.service.List(ctx, filter)
 	})
-	if err == nil && list.Incomplete {
+	if err == nil && (list.Incomplete || list.LacksReplica) {
 		err = ErrIncompleteList
 	}
 	return list.Items, err
@@ -88,6 +106,18 @@ func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 // them to end.
 func (j Jobs) Cancel(ctx context.Context, id tasks.ID) (int, error) {
 	return j.a.cancelWith(ctx, id, tasks.StopCancel)
+}
+
+// Forget deletes a finished job with its retries, results and files, even if nobody has read them.
+// It also frees the job's key, so that the same work can be enqueued again. That works even for a job
+// that `scagent forget` has deleted, which leaves the key in use.
+//
+// Forget returns an error if the job hasn't ended, or if an unfinished job needs it.
+func (j Jobs) Forget(ctx context.Context, id tasks.ID) error {
+	return j.do(ctx, func(ctx context.Context) error {
+		_, err := j.a.service.Forget(ctx, id, api.ForgetRequest{Force: true, FreeKey: true})
+		return err
+	})
 }
 
 // Change pauses or resumes a job or a schedule, or changes its priority or a limit, exactly as

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
@@ -28,6 +29,7 @@ var _ tasks.Queue = (*Agent)(nil)
 // Enqueue is for scagent's own use; programs call tasks.Func.Enqueue instead. It implements
 // tasks.Queue by storing t as a job.
 func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (id tasks.ID, duplicate bool, err error) {
+	ownership.SetProgram(&t, a.document.Program) // so that the keepers know who may read the argument
 	req, done, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
 		return id, false, a.cfg.withFields(err)
@@ -129,7 +131,7 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 // resultOf converts the final status of a job's task to a tasks.Result.
 func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 	if s.State == tasks.StateDone && s.Error != "" { // the task succeeded, but its return value was lost
-		return tasks.Result{}, errors.New(s.Error)
+		return tasks.Result{State: s.State}, errors.New(s.Error)
 	}
 
 	value := slices.Clone(s.Result) // the master may still use this slice
@@ -140,6 +142,7 @@ func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 	return tasks.Result{
 		ID:       s.ID,
 		Run:      s.Run,
+		Key:      s.Key,
 		Kind:     s.Kind,
 		State:    s.State,
 		Worker:   s.Worker,
@@ -164,11 +167,21 @@ func (a *Agent) Peek(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 	case err != nil:
 		return tasks.Result{}, err
 	case run.FinishedAt != nil:
-		return a.Await(ctx, id)
+		return a.peekResult(ctx, id)
 	case run.Running > 0:
 		return tasks.Result{State: tasks.StateRunning}, nil
 	}
 	return tasks.Result{State: tasks.StateQueued}, nil
+}
+
+// peekResult returns the result of a job that has ended. Unlike Await, it doesn't wait for the agent
+// that stores the job.
+func (a *Agent) peekResult(ctx context.Context, id tasks.ID) (tasks.Result, error) {
+	s, err := a.firstResult(ctx, id)
+	if s == nil {
+		return tasks.Result{}, cmp.Or(err, io.ErrUnexpectedEOF)
+	}
+	return resultOf(s)
 }
 
 // firstResult waits for the first result of a job. It returns nil if the job ends without one.

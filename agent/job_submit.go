@@ -85,8 +85,8 @@ func (j Jobs) submit(ctx context.Context, spec JobSpec, items []BatchItem, send 
 }
 
 // Retry reruns a job's unsuccessful tasks, with the changes in spec. For a schedule, it starts a
-// run now. The job keeps its ID, and must be stored by this agent or by the keepers. Retry returns
-// an error if no task needs a retry.
+// run now. The job keeps its ID, and must be stored by this agent, by the keepers, or by a copy
+// or replica of the program. Retry returns an error if no task needs a retry.
 func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 	options, err := sparseOptions(spec.Options)
 	if err != nil {

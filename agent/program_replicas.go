@@ -2,10 +2,8 @@ package agent
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -24,10 +22,10 @@ import (
 
 // programDigest returns the value for membership.Document.Program.
 func (a *Agent) programDigest() string {
-	if a.cfg.Program == "" || a.checkMaster() != nil {
+	if a.checkMaster() != nil {
 		return ""
 	}
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(a.cfg.Program)))
+	return digestOfProgram(a.cfg.Program)
 }
 
 // replicaNodes returns this program's other replicas that register a function, or any if function is
@@ -94,10 +92,8 @@ func (a *Agent) submitAmongReplicas(ctx context.Context, req api.SubmitRequest, 
 	}
 	defer release()
 
-	found = slices.DeleteFunc(found, func(a replicas.Answer) bool { return a.Job.IsZero() })
-	if len(found) > 0 {
-		oldest := slices.MinFunc(found, func(a, b replicas.Answer) int { return a.Job.Compare(b.Job) })
-		return api.Submitted{Run: oldest.Job, Duplicate: true}, nil
+	if job := replicas.OldestJob(found); !job.IsZero() {
+		return api.Submitted{Run: job, Duplicate: true}, nil
 	}
 	return a.submitDetached(ctx, req)
 }

@@ -68,7 +68,7 @@ func (a *Agent) shareSchedules(context.Context) error {
 		for change := range a.WatchMembers(a.ctx) {
 			if !change.Member.Status.Present() {
 				told.Delete(change.Member.ID)
-			} else if a.programAgent().isOfProgram(&change.Member) {
+			} else if a.programAgent().mergesWith(&change.Member) {
 				a.scheduleNews.Send()
 			}
 		}
@@ -115,8 +115,8 @@ func (a *Agent) tellReplicas(ctx context.Context, told *sync.Map) bool {
 	return len(answers) == len(nodes)
 }
 
-// isOfProgram reports whether m runs the same program, with any functions.
-func (a *Agent) isOfProgram(m *membership.Member) bool {
+// mergesWith reports whether m runs the same program, with any functions.
+func (a *Agent) mergesWith(m *membership.Member) bool {
 	return isOtherMaster(m) && m.DocumentKnown && m.Document.Program == a.document.Program
 }
 
@@ -124,7 +124,7 @@ func (a *Agent) isOfProgram(m *membership.Member) bool {
 // may see its records, which contain arguments.
 func (a *Agent) programNodes() (nodes []string) {
 	for m := range a.pool.Present() {
-		if a.isOfProgram(m) {
+		if a.mergesWith(m) {
 			nodes = append(nodes, m.ID)
 		}
 	}

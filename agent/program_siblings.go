@@ -313,18 +313,6 @@ func (s *siblings) isSibling(node string) bool {
 	return false
 }
 
-// route returns a handler that passes requests from copies of this program to ofCopy, and all other
-// requests to ofOther.
-func (s *siblings) route(sender func(*http.Request) (membership.Member, bool), ofCopy, ofOther http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if m, isMember := sender(r); isMember && m.Has(membership.RoleMaster) && s.isSibling(m.ID) {
-			ofCopy.ServeHTTP(w, r)
-		} else {
-			ofOther.ServeHTTP(w, r)
-		}
-	}
-}
-
 // close ends the caretakers, so that another copy can start its own.
 func (s *siblings) close() {
 	if s == nil {

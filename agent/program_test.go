@@ -413,6 +413,38 @@ func TestCopiesListEachOthersJobs(t *testing.T) {
 	})
 }
 
+func TestReplicaFindsJobsOfCopiesOnAnotherHost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newProgramHost(t)
+		old, next := h.deploy(deployment{secret: "pool"}), h.deploy(deployment{secret: "pool"})
+		old.enqueue(t, "ann", "welcome", time.Hour)
+
+		other := newProgramHost(t)
+		other.net = h.net
+		other.started = 100
+		replica := other.deploy(deployment{configure: func(cfg *agent.Config) {
+			cfg.SecretFile = h.secretFile("pool")
+			cfg.Join = []string{"10.0.0.2:44201"}
+		}})
+
+		for _, change := range []func(){func() {}, old.kill} {
+			change()
+			time.Sleep(time.Minute)
+
+			for _, asker := range []*programCopy{next, replica} {
+				jobs, err := asker.Jobs().List(t.Context(), agent.JobFilter{Key: "welcome"})
+				if len(jobs) != 1 || err != nil {
+					t.Fatalf("List returns %d jobs, %v; want 1", len(jobs), err)
+				}
+				if got, err := asker.remind.Argument(t.Context(), asker.Agent, jobs[0].Run); got != "ann" || err != nil {
+					t.Errorf("Argument = %q, %v; want ann", got, err)
+				}
+			}
+		}
+	})
+}
+
 func TestCopiesThatStopTogetherWarn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

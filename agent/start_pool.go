@@ -71,7 +71,7 @@ func (a *Agent) startPool(ctx context.Context) error {
 // this node announces to the pool.
 func (a *Agent) completeDocument() {
 	a.document.Release = uint8(release.Current)
-	a.document.Program = a.programDigest()
+	a.document.Program = a.announcedProgram()
 	a.document.Data = a.cfg.Data
 	if a.settings.Data != nil {
 		a.document.Data = a.settings.Data

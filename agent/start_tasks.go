@@ -339,6 +339,7 @@ func (a *Agent) openOwners(context.Context) error {
 		TravelTime:   a.conns.TravelTime,
 		Removed:      a.hostRemovals().RemovedOwner,
 		WaitHere:     a.waitHere,
+		Replicas:     a.replicaStores,
 		Blobs:        a.contents.Blobs,
 	}
 	a.claims = &replicas.Claims{Node: a.id.ID, Ask: a.askReplica}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
 )
 
@@ -26,41 +25,48 @@ func (q *queue) setOwner(o *tasks.Options) {
 	}
 }
 
-// OwnedBy returns lists that contain only the jobs of owner, for API requests with the owner
-// parameter.
-func (b backend) OwnedBy(owner ownership.Identity) jobs.Lister { return ownedLists{&b.queue, owner} }
+// View returns lists that contain only the jobs that pass f.
+func (b backend) View(f master.Filter) jobs.Lister { return filteredLists{&b.queue, f} }
 
-// ownedLists lists the jobs and tasks of one owner. The lists are empty unless the agent is
+// FindJobs implements jobs.Backend.
+func (b backend) FindJobs(f master.Filter, states []tasks.State, limit int) []tasks.ID {
+	if b.running() != nil {
+		return nil
+	}
+	return b.master.View(f).Jobs(states, limit)
+}
+
+// filteredLists lists the jobs and tasks that pass a filter. The lists are empty unless the agent is
 // running.
-type ownedLists struct {
-	q     *queue
-	owner ownership.Identity
+type filteredLists struct {
+	q      *queue
+	filter master.Filter
 }
 
-func (o ownedLists) Runs(limit int) []master.Summary {
+func (o filteredLists) Runs(limit int) []master.Summary {
 	if o.q.running() != nil {
 		return nil
 	}
-	return o.q.master.OwnedBy(o.owner).Runs(limit)
+	return o.q.master.View(o.filter).Runs(limit)
 }
 
-func (o ownedLists) Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return o.list(master.Owned.List, after, states, limit)
+func (o filteredLists) Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
+	return o.list(master.View.List, after, states, limit)
 }
 
-func (o ownedLists) NewestTasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return o.list(master.Owned.Newest, after, states, limit)
+func (o filteredLists) NewestTasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
+	return o.list(master.View.Newest, after, states, limit)
 }
 
-func (o ownedLists) TasksBefore(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return o.list(master.Owned.Before, before, states, limit)
+func (o filteredLists) TasksBefore(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
+	return o.list(master.View.Before, before, states, limit)
 }
 
-func (o ownedLists) list(of func(master.Owned, tasks.ID, []tasks.State, int) []tasks.Result, id tasks.ID, states []tasks.State, limit int) []tasks.Result {
+func (o filteredLists) list(of func(master.View, tasks.ID, []tasks.State, int) []tasks.Result, id tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	if o.q.running() != nil {
 		return nil
 	}
-	return of(o.q.master.OwnedBy(o.owner), id.OwnedBy(o.q.contents.Node), states, limit)
+	return of(o.q.master.View(o.filter), id.OwnedBy(o.q.contents.Node), states, limit)
 }
 
 // SilentWorkers returns the names of unresponsive workers that may still be running these tasks or

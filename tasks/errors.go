@@ -36,6 +36,8 @@ var (
 	ErrDuplicate error = rejection("a job with this key was already submitted")
 	// ErrUnknown means that no task or job has the given ID, or that it is no longer stored.
 	ErrUnknown = errors.New("no such task")
+	// ErrNoStatus means that Job.Status couldn't find out the job's state. The job may be fine.
+	ErrNoStatus = errors.New("can't get the job's status")
 	// ErrNotKept means that the task couldn't be saved to disk.
 	ErrNotKept error = rejection("the task was rejected, because it couldn't be saved to disk")
 )

@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -118,14 +119,53 @@ func (j Job[Out]) Wait(ctx context.Context) (out Out, err error) {
 }
 
 // Status returns the job's current state without waiting. If the job has ended, out and err are
-// what Wait would return. If the job is unknown or can't be reached, err says so and state is
-// empty. Otherwise err is nil.
+// what Wait would return, so err is a *RunError if the job didn't succeed.
+//
+// If the job is unknown or can't be reached, state is empty and err wraps ErrNoStatus together
+// with the cause, such as ErrUnknown.
 func (j Job[Out]) Status(ctx context.Context) (out Out, state State, err error) {
 	r, err := j.queue.Peek(ctx, j.ID)
-	if r.State.Final() {
+	switch {
+	case err != nil && r.State == "":
+		err = fmt.Errorf("%w: %w", ErrNoStatus, err)
+	case err == nil && r.State.Final():
 		out, err = j.result(&r)
 	}
 	return out, r.State, err
+}
+
+// argumentReader is a Queue that can read arguments back. It is separate so that a Queue without
+// the method stays valid.
+type argumentReader interface {
+	JobArgument(ctx context.Context, id ID, function string) (value []byte, enc Encoding, err error)
+}
+
+// Argument returns the argument with which the job id calls the function, wherever the job is
+// stored. q must be an *agent.Agent.
+//
+// Arguments may be private, so only the program that enqueued the job can read them, in any of its
+// copies and replicas (see agent.Config.Program). Commands and the HTTP API never show them. An
+// argument of MaxValueBytes or more is deleted when its job succeeds.
+//
+// The error wraps ErrUnknown if the job is no longer stored. Argument also fails if the job calls
+// another function, or if its argument doesn't fit the type In.
+func (f Func[In, Out]) Argument(ctx context.Context, q Queue, id ID) (in In, err error) {
+	if err := checkAgent(q); err != nil {
+		return in, err
+	}
+	reader, canRead := q.(argumentReader)
+	if !canRead {
+		return in, fmt.Errorf("argument of %s: %w by %T", f.name, errors.ErrUnsupported, q)
+	}
+
+	value, enc, err := reader.JobArgument(ctx, id, f.name)
+	if err != nil {
+		return in, err
+	}
+	if err := decodeArgs(value, enc, &in); err != nil {
+		return in, fmt.Errorf("argument of %s: %w", f.name, err)
+	}
+	return in, nil
 }
 
 // OneWorker is for scagent's own use. It converts t to a target for any one of the workers that t

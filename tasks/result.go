@@ -154,6 +154,9 @@ type Result struct {
 	// task ends with unless it is Ephemeral, as a call of Func.Call is.
 	Name, Line, Input string
 
+	// Key is the job's Options.Key.
+	Key string `json:",omitempty"`
+
 	// Owner is the job's Options.Owner. CancelledBy is the user who cancelled the task, also as
 	// USER@HOST, if that is known.
 	Owner, CancelledBy string `json:",omitempty"`

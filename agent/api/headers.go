@@ -11,3 +11,7 @@ const CacheHeader = "Scagent-Cache"
 // IncompleteHeader is set on a list response that is missing the keepers' jobs, because the keepers
 // didn't answer.
 const IncompleteHeader = "Scagent-Incomplete"
+
+// MissingReplicas is the value of IncompleteHeader if the list lacks only the jobs of a replica of
+// the program. Otherwise the value is "keepers".
+const MissingReplicas = "replicas"

@@ -10,6 +10,10 @@ type ForgetRequest struct {
 	// downloaded.
 	Force bool `json:"force,omitempty"`
 
+	// FreeKey frees the job's key. Otherwise a job that has succeeded keeps its key for as long as it
+	// would have been stored. It also works for a job that was forgotten earlier.
+	FreeKey bool `json:"free_key,omitempty"`
+
 	// OwnerHosts and OwnerNode identify the caller's host, like OwnerHostsParameter and
 	// OwnerNodeParameter.
 	OwnerHosts []string `json:"owner_hosts,omitempty"`

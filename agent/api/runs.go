@@ -17,6 +17,7 @@ type RunStatus struct {
 type RunSummary struct {
 	Run     tasks.ID `json:"run"`
 	Name    string   `json:"name,omitempty"`
+	Key     string   `json:"key,omitempty"`
 	Command string   `json:"command"` // as in TaskStatus; for a map job, as typed, with its replacement strings
 	Several bool     `json:"several"`
 	Owner   string   `json:"owner,omitempty"` // as in TaskStatus

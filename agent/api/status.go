@@ -159,6 +159,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		StartedAt:      TimeOf(r.Started),
 		FinishedAt:     TimeOf(finished),
 		Name:           r.Name,
+		Key:            r.Key,
 		Command:        r.Line,
 		Owner:          r.Owner,
 		CancelledBy:    r.CancelledBy,

@@ -65,6 +65,7 @@ type TaskStatus struct {
 	TrustedWorker bool `json:"trusted_worker,omitempty"`
 
 	Name     string          `json:"name,omitempty"`      // the job's name
+	Key      string          `json:"key,omitempty"`       // the job's key
 	Command  string          `json:"command,omitempty"`   // one line: the command line, or the name of the script, function or repository
 	Input    string          `json:"input,omitempty"`     // the task's input in a map job, on one line
 	LastLine string          `json:"last_line,omitempty"` // the last line of standard error, if the program failed

@@ -35,7 +35,8 @@ type Client struct {
 	view                    string              // set by WithView
 	owner                   *ownership.Identity // set by OwnedBy and Mine; nil lists the jobs of all owners
 
-	incomplete *func() // set by OnIncomplete; a pointer, so that Client stays comparable
+	incomplete     *func() // set by OnIncomplete; a pointer, so that Client stays comparable
+	missingReplica *func() // set by OnMissingReplica
 }
 
 // Notify makes the agent include notices, which are messages for the user, in the event streams of

@@ -19,6 +19,25 @@ func (c *Client) OnIncomplete(f func()) *Client {
 	return &own
 }
 
+// OnMissingReplica is like OnIncomplete, but calls f when the agent is part of a Go program, and the
+// list lacks only the jobs of another replica of that program.
+func (c *Client) OnMissingReplica(f func()) *Client {
+	own := *c
+	own.missingReplica = &f
+	return &own
+}
+
+// reportIncomplete calls the function that belongs to a value of api.IncompleteHeader.
+func (c *Client) reportIncomplete(missing string) {
+	report := c.incomplete
+	if missing == api.MissingReplicas {
+		report = c.missingReplica
+	}
+	if missing != "" && report != nil {
+		(*report)()
+	}
+}
+
 // byteRange is a value for the Range header. If it is passed as the body to Client.do, the request
 // gets that header and no body.
 type byteRange string

@@ -42,9 +42,7 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		return nil, c.failed(ctx, err)
 	}
 
-	if c.incomplete != nil && resp.Header.Get(api.IncompleteHeader) != "" {
-		(*c.incomplete)()
-	}
+	c.reportIncomplete(resp.Header.Get(api.IncompleteHeader))
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		defer resp.Body.Close()
 		return nil, c.refused(resp)

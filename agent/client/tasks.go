@@ -40,6 +40,9 @@ type Filter struct {
 	After  tasks.ID      // only tasks submitted after this one
 	Limit  int           // the maximum number of tasks; 0 uses the agent's default
 	Newest bool          // if more than Limit tasks match, list the newest instead of the oldest
+
+	Function string // only calls of the Go function with this name
+	Key      string // only tasks of jobs with this key
 }
 
 // Tasks lists the tasks of the agent and of the pool's keepers, the oldest first, without their
@@ -48,6 +51,12 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) 
 	q := c.listQuery()
 	if len(f.States) > 0 {
 		q.Set("state", join(f.States))
+	}
+	if f.Function != "" {
+		q.Set("function", f.Function)
+	}
+	if f.Key != "" {
+		q.Set("key", f.Key)
 	}
 	if !f.After.IsZero() {
 		q.Set("after", f.After.String())

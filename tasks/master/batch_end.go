@@ -49,6 +49,7 @@ func (b *Batch) storeSummary() {
 
 	stored := m.tryWrite([]journal.Record{run, summary.record(item)})
 	m.retention.Add(item, true)
+	b.addLabelLocked()
 	m.addNameLocked(b.id, b.Options) // the batch may already have been removed from memory
 	m.mu.Unlock()
 

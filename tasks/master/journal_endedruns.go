@@ -119,6 +119,7 @@ func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) b
 		}
 
 		t.phase = life.Ended
+		t.result.Key = rec.Options.Key
 		m.setValueLoader(t.result)
 		at = max(at, clock)
 		r.blocks += recordBlocks(len(b))
@@ -154,6 +155,7 @@ func (m *Master) storedSummary(id tasks.ID) (Summary, error) {
 	return Summary{
 		Run:         id,
 		Name:        rec.Name,
+		Key:         m.labels.of(id).Key,
 		Owner:       rec.Owner,
 		Line:        m.lineOfTotals(id, rec),
 		Several:     rec.Several,

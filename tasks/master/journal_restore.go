@@ -216,6 +216,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	m.keys.setLocked(rec.Options.Key, id)
 	m.keys.noteRequestLocked(requestOf(&rec.Options), id)
 	m.addNameLocked(id, &rec.Options)
+	m.labels.add(id, labelOfRecord(id, rec), rec.Options.Round)
 	m.consumers.addLocked(id, &rec.Options)
 	m.noteCopyLocked(id, rec.Options.Start)
 

@@ -29,6 +29,7 @@ func (m *itemOwner) Retained(e *retention.Item) {
 	e.Producers = m.consumers.own[e.ID]
 	if !e.HasFailed {
 		delete(m.consumers.own, e.ID)
+		m.labels.noteSuccess(e.ID)
 	}
 }
 
@@ -41,6 +42,7 @@ func (m *itemOwner) Removing(e *retention.Item, removal tasks.Removal) {
 	(*Master)(m).dropTranscriptsOfLocked(e.ID)
 	m.store.forgetItem(e)
 	m.keys.forgetLocked(e.ID)
+	m.labels.remove(e.ID)
 	m.consumers.forgetLocked(e.ID)
 }
 

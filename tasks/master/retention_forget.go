@@ -192,6 +192,7 @@ func (j *Job) forgetLocked(listed tasks.ID, hasSucceeded bool) {
 // forgetInMemoryLocked removes an ended run that is not in the journal.
 func (r *Run) forgetInMemoryLocked() {
 	m := r.m
+	m.labels.remove(r.id)
 	m.names.Remove(r.id, tasks.Removal{At: time.Now(), Reason: tasks.RemovedOnRequest}, m.cfg.Clock.Now())
 
 	for _, t := range r.tasksLocked() {
@@ -200,6 +201,39 @@ func (r *Run) forgetInMemoryLocked() {
 		}
 	}
 	m.store.forgetItem(&retention.Item{ID: r.id, Blocks: []retention.Block{}})
+}
+
+// FreeKey frees the key that a forgotten job still uses, and reports whether there was one. id is
+// the id of the job or of its only task, and run is the job's id.
+func (m *Master) FreeKey(id tasks.ID) (run tasks.ID, isFreed bool) {
+	m.mu.Lock()
+	run, isFreed = m.freeKeyLocked(id)
+	m.mu.Unlock()
+
+	if isFreed {
+		m.syncJournal()
+	}
+	return run, isFreed
+}
+
+func (m *Master) freeKeyLocked(id tasks.ID) (run tasks.ID, isFreed bool) {
+	run = id
+	if t := m.names.Trace(id.Plus(-1)); t != nil && t.OnlyTask != nil && *t.OnlyTask == id {
+		run = id.Plus(-1)
+	}
+
+	t := m.names.Trace(run)
+	if m.closed || t == nil || t.Key == "" {
+		return run, false
+	}
+
+	freed := *t
+	freed.Key = ""
+	freed.KeyUntil = 0
+	m.names.AddTrace(run, &freed)
+	m.writeTrace(run, &freed)
+	m.keys.forgetLocked(run)
+	return run, true
 }
 
 // standInLocked returns a placeholder run without results, for a forgotten job whose key is still

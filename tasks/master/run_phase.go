@@ -38,6 +38,7 @@ func (r *Run) moveLocked(to life.RunPhase) {
 // all its tasks have already ended.
 func (r *Run) openLocked() {
 	r.m.addNameLocked(r.id, r.Options)
+	r.addLabelLocked()
 
 	if rec := r.startRecordLocked(); rec != nil && rec.Pending {
 		r.moveLocked(life.RunPending)
@@ -75,6 +76,7 @@ func (r *Run) forgetIfEndedLocked() {
 		r.m.keys.forgetLocked(r.id)
 	}
 	if !r.durable && !r.Options.Ephemeral && r.m.retention.Item(r.id) == nil {
+		r.m.labels.remove(r.id)
 		r.m.names.Remove(r.id, tasks.Removal{At: time.Now(), Reason: tasks.RemovedForNumber}, r.m.cfg.Clock.Now())
 	}
 }

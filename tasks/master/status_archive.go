@@ -18,6 +18,13 @@ func (m *Master) newArchive() *archive.Archive { return archive.New(m.cfg.Journa
 
 func (m *inMemory) SetLoader(r *tasks.Result) { (*Master)(m).setValueLoader(r) }
 
+func (m *inMemory) KeyOf(run tasks.ID) string { return m.labels.of(run).Key }
+
+func (m *inMemory) QuickLabel(task tasks.ID) (archive.Label, bool) {
+	l := m.labels.of(task.Plus(-1))
+	return l.Label, l.isSingle
+}
+
 func (m *inMemory) Unloaded(of archive.OwnerFilter) (spans []record.Span) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -93,34 +93,53 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []
 	return all
 }
 
-// Owned lists the runs and tasks of a single owner.
-type Owned struct {
+// Filter selects jobs and tasks. An empty field matches all of them.
+type Filter struct {
+	Owner    ownership.Identity
+	Key      string
+	Function string // the name of a Go function
+}
+
+// View lists the jobs and tasks that pass a Filter.
+type View struct {
 	m     *Master
 	owner archive.OwnerFilter
+	label archive.Label
 }
 
-// OwnedBy returns a view that only lists the jobs that belong to who.
-func (m *Master) OwnedBy(who ownership.Identity) Owned {
-	if who.Node == m.cfg.Node { // this node submitted all jobs here, so lists needn't read the submissions to check
-		who.Node = ""
+// View returns the lists for a filter.
+func (m *Master) View(f Filter) View {
+	v := View{m: m, label: archive.Label{Key: f.Key, Function: f.Function}}
+	if f.Owner.Node == m.cfg.Node { // this node submitted all jobs here, so lists needn't read the submissions to check
+		f.Owner.Node = ""
 	}
-	return Owned{m, archive.OwnerFilter{Identity: &who}}
+	if f.Owner.Owner != "" {
+		v.owner.Identity = &f.Owner
+	}
+	return v
 }
 
-// Runs is like Master.Runs, but only returns the owner's runs.
-func (o Owned) Runs(limit int) []Summary { return o.m.runsOf(o.owner, limit) }
+// Runs is like Master.Runs, but only returns the owner's runs. To select by key or function, use
+// Jobs.
+func (v View) Runs(limit int) []Summary { return v.m.runsOf(v.owner, limit) }
 
-// List is like Master.List, but only returns the owner's tasks.
-func (o Owned) List(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return o.m.list(archive.Query{Owner: o.owner, After: after, States: states, Limit: limit})
+// List is like Master.List, but applies the filter.
+func (v View) List(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
+	return v.list(archive.Query{After: after, States: states, Limit: limit})
 }
 
-// Newest is like Master.Newest, but only returns the owner's tasks.
-func (o Owned) Newest(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return o.m.list(archive.Query{Owner: o.owner, After: after, States: states, Limit: limit, Newest: true})
+// Newest is like Master.Newest, but applies the filter.
+func (v View) Newest(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
+	return v.list(archive.Query{After: after, States: states, Limit: limit, Newest: true})
 }
 
-// Before is like Master.Before, but only returns the owner's tasks.
-func (o Owned) Before(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return o.m.list(archive.Query{Owner: o.owner, Before: before, States: states, Limit: limit, Newest: true})
+// Before is like Master.Before, but applies the filter.
+func (v View) Before(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
+	return v.list(archive.Query{Before: before, States: states, Limit: limit, Newest: true})
+}
+
+func (v View) list(q archive.Query) []tasks.Result {
+	q.Owner = v.owner
+	q.Label = v.label
+	return v.m.list(q)
 }

@@ -59,6 +59,7 @@ type Summary struct {
 	// batch is its Options.Command, or else the command of its first task.
 	Name, Line string
 	From       string // see tasks.Options; may be empty if the run has left memory
+	Key        string // see tasks.Options
 	Owner      string // see tasks.Options
 	Several    bool   // see Run.Several
 	Growing    bool   // tasks can still be added
@@ -151,6 +152,7 @@ func (r *Run) summaryLocked() Summary {
 		Run:      r.id,
 		Name:     r.Options.Name,
 		From:     r.Options.From,
+		Key:      r.Options.Key,
 		Owner:    r.Options.Owner,
 		Several:  r.several,
 		Growing:  !r.sealed,
@@ -378,6 +380,7 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := Summary{
 		Run:        r.Run,
 		Name:       r.Name,
+		Key:        r.Key,
 		Owner:      r.Owner,
 		Line:       r.Line,
 		QueuedAt:   r.QueuedAt,

@@ -50,6 +50,27 @@ func DecodeLine(spec []byte) (line, input string) {
 	return line, input
 }
 
+// FunctionName returns the name of the Go function that an encoded task calls. It returns "" for
+// other kinds.
+func FunctionName(spec []byte) string {
+	d := decoder{b: spec}
+	d.u8() // the version
+
+	var t tasks.Task
+	for len(d.b) > 0 {
+		field := d.u8()
+		f := decoder{b: d.bytes()}
+		if field == fieldKind || field == fieldName {
+			f.taskField(&t, field)
+		}
+	}
+
+	if t.Kind != tasks.Function {
+		return ""
+	}
+	return t.Name
+}
+
 // Describe returns the command line, the input and the environment of an encoded task. It decodes
 // only the fields that it needs, because the master calls it for each result.
 func Describe(spec []byte) (line, input string, environment *tasks.Environment) {

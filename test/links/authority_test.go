@@ -96,6 +96,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"content.PinsPath":     "/scagent/v1/pins",
 		"invite.EnvelopesPath": invite.EnvelopesPath,
 		"pooljobs.Path":        "/scagent/v1/open-jobs",
+		"argumentPath":         "/scagent/v1/argument/",
 		"replicas.Path":        "/scagent/v1/replica",
 		"reservations.Path":    "/scagent/v1/reservations",
 		"usage.Path":           "/scagent/v1/usage",

@@ -100,6 +100,6 @@ type Backend interface {
 	RequestEvent(ctx context.Context, r api.SendRequest, reply func(api.Reply) error) error
 }
 
-// Lister is the result of Backend.OwnedBy. It has a name here because a Backend outside the agent
+// Lister is the result of Backend.View. It has a name here because a Backend outside the agent
 // directory can't import package jobs.
 type Lister = jobs.Lister

@@ -134,13 +134,13 @@ func (h *handler) routes() []route {
 // too.
 func (h *handler) jobRoutes() []route {
 	return []route{
-		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", api.JobParameter, api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
+		{"GET", "/v1/tasks", h.list, []string{"state", "function", "key", "limit", "after", "newest", "before", api.JobParameter, api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
 		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", api.JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.batch, nil},
 		{"POST", "/v1/reusable", h.reusable, nil},
-		{"GET", "/v1/runs", h.runs, []string{"limit", api.JobParameter, api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
+		{"GET", "/v1/runs", h.runs, []string{"state", "function", "key", "limit", api.JobParameter, api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 		{"GET", "/v1/names", h.named, []string{"name", api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
 		{"POST", "/v1/limits/change", withBody(h, h.changeLimit), []string{api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},

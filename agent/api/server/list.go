@@ -32,22 +32,36 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	return answerList(w, h.b, list, err)
 }
 
-// answerList sends a list if err is nil, and returns err. It sets IncompleteHeader if the keepers'
-// jobs are missing.
+// answerList sends a list if err is nil, and returns err. It sets IncompleteHeader if the jobs of
+// the keepers, or of a copy or replica of the program, are missing.
 func answerList[T any](w http.ResponseWriter, b Backend, list jobs.List[T], err error) error {
 	// The lists of an agent that isn't running are empty, which a client would take for the truth.
 	if err == nil && !b.Ready() {
 		return errNotUp
 	}
 
-	if err == nil && list.Incomplete {
+	switch {
+	case err != nil:
+	case list.Incomplete:
 		w.Header().Set(api.IncompleteHeader, "keepers")
+	case list.LacksReplica:
+		w.Header().Set(api.IncompleteHeader, api.MissingReplicas)
 	}
 	return answer(w, list.Items, err)
 }
 
 // readFilter reads the parameters that all lists have.
 func readFilter(q url.Values) (f jobs.Filter, err error) {
+	if v := q.Get("state"); v != "" {
+		known := []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
+		for word := range strings.SplitSeq(v, ",") {
+			if !slices.Contains(known, tasks.State(word)) {
+				return f, api.BadRequest("invalid state %.80q: expected any of queued, running, done, failed, cancelled, lost", word)
+			}
+			f.States = append(f.States, tasks.State(word))
+		}
+	}
+
 	if v := q.Get("limit"); v != "" {
 		f.Limit, err = strconv.Atoi(v)
 		if err != nil || f.Limit < 1 || f.Limit > jobs.MaxListed {
@@ -59,6 +73,8 @@ func readFilter(q url.Values) (f jobs.Filter, err error) {
 		return f, err
 	}
 
+	f.Function = q.Get("function")
+	f.Key = q.Get("key")
 	f.Rounds = isOn(q, api.JobParameter, false)
 	return f, nil
 }
@@ -66,16 +82,6 @@ func readFilter(q url.Values) (f jobs.Filter, err error) {
 // readTaskFilter reads the parameters of a list of tasks.
 func (h *handler) readTaskFilter(r *http.Request) (f jobs.TaskFilter, err error) {
 	q := r.URL.Query()
-	if v := q.Get("state"); v != "" {
-		known := []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
-		for word := range strings.SplitSeq(v, ",") {
-			if !slices.Contains(known, tasks.State(word)) {
-				return f, api.BadRequest("invalid state %.80q: expected any of queued, running, done, failed, cancelled, lost", word)
-			}
-			f.States = append(f.States, tasks.State(word))
-		}
-	}
-
 	if f.Filter, err = readFilter(q); err != nil {
 		return f, err
 	}

@@ -35,8 +35,10 @@ type Backend interface {
 	// Finding jobs, and reading their results.
 
 	Lister
-	// OwnedBy returns lists that contain only the jobs of owner.
-	OwnedBy(owner ownership.Identity) Lister
+	// View returns lists that contain only the jobs that pass f.
+	View(f master.Filter) Lister
+	// FindJobs is like master.View.Jobs.
+	FindJobs(f master.Filter, states []tasks.State, limit int) []tasks.ID
 	Named(name string, owner ownership.Identity) []master.NamedJob
 	FindID(e tasks.Ending) ([]tasks.ID, error)
 	Task(id tasks.ID) (tasks.Result, error)
@@ -71,11 +73,12 @@ type Backend interface {
 	// UnprotectLeftovers lets the worker holder evict a failed task's changes like other cache entries.
 	UnprotectLeftovers(ctx context.Context, holder string, set leftover.Set)
 	DropFiles(id tasks.ID) error
+	FreeKey(id tasks.ID) (run tasks.ID, isFreed bool)
 	Removal(run tasks.ID) *tasks.Removal
 	Storage() master.Storage
 }
 
-// Lister lists the tasks and runs of an agent, or those of one owner.
+// Lister lists the tasks and runs of an agent, or those that pass a filter.
 type Lister interface {
 	// Tasks returns the first limit tasks after the given id.
 	Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result

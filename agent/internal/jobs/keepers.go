@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -117,6 +118,24 @@ func (o *Owners) siblings() []string {
 	return o.Siblings()
 }
 
+// replicas returns the ids from Owners.Replicas, without the copies on this host. o may be nil.
+func (o *Owners) replicas() []string {
+	if o == nil || o.Replicas == nil {
+		return nil
+	}
+
+	siblings := o.siblings()
+	return slices.DeleteFunc(o.Replicas(), func(node string) bool { return slices.Contains(siblings, node) })
+}
+
+// peers returns the ids of the program's other copies and replicas. o may be nil.
+func (o *Owners) peers() []string { return append(o.siblings(), o.replicas()...) }
+
+// peerOwns reports whether a task or run belongs to another copy or replica of the program.
+func (o *Owners) peerOwns(id tasks.ID) bool {
+	return slices.ContainsFunc(o.peers(), func(node string) bool { return strings.HasPrefix(node, id.Owner()) })
+}
+
 // submitToPool sends a submission to the keepers' node, whose id is pool. It turns an unsuccessful
 // response into an error.
 func (o *Owners) submitToPool(ctx context.Context, pool string, c call, body io.Reader) (*http.Response, error) {
@@ -155,24 +174,52 @@ func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) 
 	return answers
 }
 
-// listOfPool fetches a list from each set of keepers and from each other copy of this program, and
-// concatenates the results. If one of them doesn't respond, the list is marked as incomplete. If
-// one rejects a parameter, that error is returned, because the list would otherwise silently lack
-// its jobs.
-func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Values) (all List[T], err error) {
+// listOfPool fetches a list from each set of keepers, from each other copy of this program and from
+// the given replicas, and concatenates the results. If one of them doesn't respond, the list is
+// marked as incomplete. If one rejects a parameter, that error is returned, because the list would
+// otherwise silently lack its jobs.
+func listOfPool[T any](ctx context.Context, o *Owners, replicas []string, path string, query url.Values) (all List[T], err error) {
 	pools := o.presentPools()
 	all.Incomplete = len(pools) == 0 && o.hasKeepers()
 
-	for _, pool := range append(pools, o.siblings()...) {
-		list, err := queryPool[[]T](ctx, o, pool, path+"?"+query.Encode())
-		if err != nil && api.ErrorOf(err).UnknownParameter != "" {
-			return all, o.attribute(err, pool)
+	nodes := slices.Concat(pools, o.siblings(), replicas)
+	for _, r := range queryAll[[]T](ctx, o, nodes, path+"?"+query.Encode()) {
+		if r.err != nil && api.ErrorOf(r.err).UnknownParameter != "" {
+			return all, o.attribute(r.err, r.node)
 		}
 
-		all.Incomplete = all.Incomplete || err != nil
-		all.Items = append(all.Items, list...)
+		switch {
+		case r.err == nil:
+			all.Items = append(all.Items, r.answer...)
+		case slices.Contains(replicas, r.node):
+			all.LacksReplica = true
+		default:
+			all.Incomplete = true
+		}
 	}
 	return all, nil
+}
+
+// reply is the answer of one node to queryAll, or the reason why there is none.
+type reply[T any] struct {
+	node   string
+	answer T
+	err    error
+}
+
+// queryAll sends a GET request for path to all nodes at once, so that their timeouts don't add up.
+func queryAll[T any](ctx context.Context, o *Owners, nodes []string, path string) []reply[T] {
+	replies := make([]reply[T], len(nodes))
+
+	var asking sync.WaitGroup
+	for i, node := range nodes {
+		asking.Go(func() {
+			answer, err := queryPool[T](ctx, o, node, path)
+			replies[i] = reply[T]{node, answer, err}
+		})
+	}
+	asking.Wait()
+	return replies
 }
 
 // byAge sorts list by the age of its ids, oldest first. The ids may come from different nodes.

@@ -62,6 +62,12 @@ func (r *Remote) do(ctx context.Context, c call) (*http.Response, error) {
 	return successOf(r.Send(ctx, c.request()))
 }
 
+// Get sends a GET request to the owner, and turns an unsuccessful response into an error. The caller
+// must close the body.
+func (r *Remote) Get(ctx context.Context, path string, query url.Values) (*http.Response, error) {
+	return r.do(ctx, call{route: "GET " + path, query: query})
+}
+
 // successOf turns an answer that is not a success into a *Rejection.
 func successOf(res *http.Response, err error) (*http.Response, error) {
 	if err != nil || res.StatusCode == http.StatusOK {

@@ -68,6 +68,9 @@ type Owners struct {
 	// Siblings returns the ids of the other copies of this program, whose jobs are listed along
 	// with this node's. It may be nil.
 	Siblings func() []string
+	// Replicas returns the ids of the members that store jobs for this program's other replicas.
+	// Their jobs are listed too. It may be nil.
+	Replicas func() []string
 	// AwaitTakeover blocks while the task or run belongs to a stopped copy of this program whose jobs
 	// are about to be taken over. It may be nil.
 	AwaitTakeover func(context.Context, tasks.ID)

@@ -11,9 +11,25 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// Forget removes one of this agent's finished jobs, including its retries. If the job has only one
-// task, id may be that task's id.
-func (svc *Service) Forget(ctx context.Context, id tasks.ID, req api.ForgetRequest) (none api.Forgotten, _ error) {
+// Forget removes a finished job, including its retries. If the job has only one task, id may be that
+// task's id.
+func (svc *Service) Forget(ctx context.Context, id tasks.ID, req api.ForgetRequest) (api.Forgotten, error) {
+	c := call{route: "POST /v1/tasks/{id}/forget", ref: Ref{ID: id}, body: req}
+	return atOwner(ctx, svc, c, func() (api.Forgotten, error) {
+		forgotten, err := svc.forget(ctx, id, req)
+		if !req.FreeKey {
+			return forgotten, err
+		}
+
+		// A job that was forgotten earlier is unknown, but may still use its key.
+		if run, isFreed := svc.backend.FreeKey(id); isFreed {
+			return api.Forgotten{Run: run}, nil
+		}
+		return forgotten, err
+	})
+}
+
+func (svc *Service) forget(ctx context.Context, id tasks.ID, req api.ForgetRequest) (none api.Forgotten, _ error) {
 	run, err := svc.runOf(id)
 	if err != nil {
 		return none, svc.unknown(id, err)

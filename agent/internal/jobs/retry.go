@@ -25,10 +25,10 @@ type Retry struct {
 }
 
 // Retry runs a job's unsuccessful tasks again, or runs a schedule immediately. The job must belong
-// to this agent or to the keepers.
+// to this agent, to the keepers, or to a copy or replica of the program.
 func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[api.Submitted], error) {
 	ctx = svc.withImages(ctx, tasks.Target{}, false)
-	if res, err := svc.retryAtKeepers(ctx, id, req, nil); res != nil || err != nil {
+	if res, err := svc.retryAtOwner(ctx, id, req, nil); res != nil || err != nil {
 		return decodeAnswer[api.Submitted](res, err)
 	}
 
@@ -39,7 +39,7 @@ func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[a
 // DryRetry reports which workers a retry would use, without starting it.
 func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answer[api.DryRun], error) {
 	ctx = svc.withImages(ctx, tasks.Target{}, true)
-	if res, err := svc.retryAtKeepers(ctx, id, req, url.Values{"dry_run": {"1"}}); res != nil || err != nil {
+	if res, err := svc.retryAtOwner(ctx, id, req, url.Values{"dry_run": {"1"}}); res != nil || err != nil {
 		return decodeAnswer[api.DryRun](res, err)
 	}
 
@@ -57,20 +57,24 @@ func (r *Retry) explain(id tasks.ID, err error) error {
 	return err
 }
 
-// LocateRetry returns the keepers' node if it owns the job, and nil otherwise. No other owner
-// accepts retries from other agents.
+// LocateRetry returns the job's owner if that is the keepers' node, or a copy or replica of the
+// program, and nil otherwise. No other owner accepts retries from other agents.
 func (svc *Service) LocateRetry(ctx context.Context, id tasks.ID) (*Remote, error) {
 	owners := svc.cfg.Owners()
-	if owners == nil || !owners.poolOwns(id) {
+	if owners == nil {
+		return nil, nil
+	}
+	if !owners.poolOwns(id) && !owners.peerOwns(id) {
 		return nil, nil
 	}
 	return owners.Locate(ctx, id)
 }
 
-// retryAtKeepers sends a retry to the keepers, and returns their answer. It returns nil if they do not keep the job.
-func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, query url.Values) (*http.Response, error) {
-	keepers, err := svc.LocateRetry(ctx, id)
-	if keepers == nil {
+// retryAtOwner sends a retry to the owner that LocateRetry finds, and returns its answer. It returns
+// nil if there is no such owner.
+func (svc *Service) retryAtOwner(ctx context.Context, id tasks.ID, req Retry, query url.Values) (*http.Response, error) {
+	owner, err := svc.LocateRetry(ctx, id)
+	if owner == nil {
 		return nil, err
 	}
 
@@ -93,11 +97,11 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 		c.body = req.RetryRequest
 	}
 
-	held := keepers.owners.newHeldBlobs()
+	held := owner.owners.newHeldBlobs()
 	defer held.release()
 	held.holdNamed(encode(c.body))
 
-	return keepers.owners.upload(ctx, func(ctx context.Context) (*http.Response, error) { return keepers.do(ctx, c) })
+	return owner.owners.upload(ctx, func(ctx context.Context) (*http.Response, error) { return owner.do(ctx, c) })
 }
 
 func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none api.Submitted, _ error) {

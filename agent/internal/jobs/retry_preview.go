@@ -29,16 +29,16 @@ const maxSentFiles = 10_000
 // PreviewRetry describes the tasks that Retry would run. For a batch, withInputs adds the input of
 // each task.
 func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bool) (api.RetryPreview, error) {
-	keepers, err := svc.LocateRetry(ctx, id)
+	owner, err := svc.LocateRetry(ctx, id)
 	if err != nil {
 		return api.RetryPreview{}, err
 	}
-	if keepers == nil {
+	if owner == nil {
 		return svc.previewRetry(api.UserOf(ctx), id, withInputs)
 	}
 
 	c := call{route: "GET /v1/tasks/{id}/retry", ref: Ref{ID: id}, query: url.Values{"inputs": {strconv.FormatBool(withInputs)}}}
-	preview, err := decodeAnswer[api.RetryPreview](keepers.do(ctx, c))
+	preview, err := decodeAnswer[api.RetryPreview](owner.do(ctx, c))
 	return preview.Value, err
 }
 

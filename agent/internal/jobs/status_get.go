@@ -146,6 +146,7 @@ func summaryOf(s master.Summary) api.RunSummary {
 		From:        s.From,
 		Owner:       s.Owner,
 		Name:        s.Name,
+		Key:         s.Key,
 		Command:     s.Line,
 		Several:     s.Several,
 		Growing:     s.Growing,

@@ -11,7 +11,7 @@ import (
 )
 
 // FindID parses a task or run id. It also accepts just the last few characters of an id that this
-// agent or the keepers know.
+// agent, the keepers or the program's copies and replicas know.
 func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 	if id, err := tasks.ParseID(s); err == nil {
 		return id, nil
@@ -27,9 +27,18 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 		return tasks.ID{}, err
 	}
 
-	if o := svc.cfg.Owners(); o != nil && len(ids) == 0 {
+	o := svc.cfg.Owners()
+	if len(ids) == 0 {
+		for _, r := range queryAll[api.FoundID](ctx, o, o.peers(), "/v1/ids/"+e.String()) {
+			if r.err == nil {
+				ids = append(ids, r.answer.ID)
+			}
+		}
+	}
+
+	if o != nil && len(ids) == 0 {
 		ids, err = o.findKeptID(ctx, e.String())
-	} else { // with a local match, don't wait for the keepers to elect a leader
+	} else { // with a match, don't wait for the keepers to elect a leader
 		for _, kept := range askPools[api.FoundID](ctx, o, "/v1/ids/"+e.String()) {
 			ids = append(ids, kept.ID)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/master"
 )
 
 // The default and the maximum length of a list.
@@ -19,10 +20,12 @@ const (
 	MaxListed     = 10_000
 )
 
-// List is a list of tasks or runs from this agent and the keepers, oldest first.
+// List is a list of tasks or runs from this agent, the keepers and the program's copies and
+// replicas, oldest first.
 type List[T any] struct {
-	Items      []T  // never nil
-	Incomplete bool // the keepers, or another copy of this program, haven't answered
+	Items        []T  // never nil
+	Incomplete   bool // the keepers, or another copy of this program, haven't answered
+	LacksReplica bool // a replica of this program hasn't answered
 }
 
 // Filter selects the elements of a list.
@@ -30,6 +33,11 @@ type Filter struct {
 	Limit  int                // 0 means DefaultListed
 	Owner  ownership.Identity // the zero value selects all owners
 	Rounds bool               // each job is listed once, with its newest results
+
+	// Empty fields select everything. A list of runs that has one of them implies Rounds.
+	States   []tasks.State
+	Function string
+	Key      string
 }
 
 // query encodes the filter for a request to the keepers.
@@ -39,6 +47,16 @@ func (f Filter) query() url.Values {
 	if f.Rounds {
 		q.Set(api.JobParameter, "1")
 	}
+
+	if len(f.States) > 0 {
+		q.Set("state", strings.Join(each(f.States, func(s tasks.State) string { return string(s) }), ","))
+	}
+	if f.Function != "" {
+		q.Set("function", f.Function)
+	}
+	if f.Key != "" {
+		q.Set("key", f.Key)
+	}
 	return q
 }
 
@@ -46,11 +64,24 @@ func (f Filter) limit() int { return cmp.Or(f.Limit, DefaultListed) }
 
 func (f Filter) hasOwner() bool { return f.Owner.Owner != "" }
 
+func (f Filter) hasLabel() bool { return f.Function != "" || f.Key != "" }
+
+func (f Filter) ofMaster() master.Filter {
+	return master.Filter{Owner: f.Owner, Key: f.Key, Function: f.Function}
+}
+
+// replicas returns the replicas of the program that may have jobs for the list. o may be nil.
+func (f Filter) replicas(o *Owners) []string {
+	if f.Owner.Node != "" { // a user's jobs from this host, which no replica stores
+		return nil
+	}
+	return o.replicas()
+}
+
 // TaskFilter selects the elements of a list of tasks.
 type TaskFilter struct {
 	Filter
-	States []tasks.State // empty selects all states
-	Newest bool          // return the last Limit tasks instead of the first
+	Newest bool // return the last Limit tasks instead of the first
 	After  tasks.ID
 	Before tasks.ID // requires Newest, and can't be combined with After
 }
@@ -58,9 +89,6 @@ type TaskFilter struct {
 // query encodes the filter for a request to the keepers.
 func (f TaskFilter) query() url.Values {
 	q := f.Filter.query()
-	if len(f.States) > 0 {
-		q.Set("state", strings.Join(each(f.States, func(s tasks.State) string { return string(s) }), ","))
-	}
 	if f.Newest {
 		q.Set("newest", "1")
 	}
@@ -73,16 +101,16 @@ func (f TaskFilter) query() url.Values {
 	return q
 }
 
-// listerFor validates f, and returns a Lister for this agent's jobs, restricted to f.Owner if that
-// is set.
+// listerFor validates f, and returns a Lister for this agent's jobs, restricted to the owner,
+// function and key of f.
 func (svc *Service) listerFor(f Filter) (Lister, error) {
 	switch {
 	case f.Limit < 0 || f.Limit > MaxListed:
 		return nil, api.BadRequest("invalid limit %d: expected 1 to %d", f.Limit, MaxListed)
-	case !f.hasOwner():
+	case !f.hasOwner() && !f.hasLabel():
 		return svc.backend, nil
 	}
-	return svc.backend.OwnedBy(f.Owner), nil
+	return svc.backend.View(f.ofMaster()), nil
 }
 
 // List lists the most recent runs or jobs. If there are more than the limit, finished ones are left
@@ -92,7 +120,9 @@ func (svc *Service) List(ctx context.Context, f Filter) (list List[api.RunSummar
 	if err != nil {
 		return list, err
 	}
-	if list, err = listOfPool[api.RunSummary](ctx, svc.cfg.Owners(), "/v1/runs", f.query()); err != nil {
+
+	owners := svc.cfg.Owners()
+	if list, err = listOfPool[api.RunSummary](ctx, owners, f.replicas(owners), "/v1/runs", f.query()); err != nil {
 		return list, err
 	}
 
@@ -115,11 +145,20 @@ func (svc *Service) List(ctx context.Context, f Filter) (list List[api.RunSummar
 
 // ownRuns lists the runs or jobs of this agent. The list is never nil.
 func (svc *Service) ownRuns(lister Lister, f Filter) []api.RunSummary {
-	if !f.Rounds {
+	list := []api.RunSummary{}
+	switch {
+	case len(f.States) > 0 || f.hasLabel():
+		for _, id := range svc.backend.FindJobs(f.ofMaster(), f.States, f.limit()) {
+			if s, err := svc.summaryOfJob(id); err == nil { // otherwise it was removed meanwhile
+				list = append(list, s)
+			}
+		}
+	case f.Rounds:
+		list = append(list, svc.newestJobs(lister, f.limit())...)
+	default:
 		return each(lister.Runs(f.limit()), summaryOf)
 	}
 
-	list := append([]api.RunSummary{}, svc.newestJobs(lister, f.limit())...)
 	if f.hasOwner() {
 		svc.markScheduledRuns(list)
 	}
@@ -134,7 +173,8 @@ func (svc *Service) ListTasks(ctx context.Context, f TaskFilter) (list List[api.
 	}
 
 	own := svc.ownTasks(lister, f)
-	if list, err = listOfPool[api.TaskStatus](ctx, svc.cfg.Owners(), "/v1/tasks", f.query()); err != nil {
+	owners := svc.cfg.Owners()
+	if list, err = listOfPool[api.TaskStatus](ctx, owners, f.replicas(owners), "/v1/tasks", f.query()); err != nil {
 		return list, err
 	}
 

@@ -18,7 +18,7 @@ func (svc *Service) Named(ctx context.Context, name string, owner ownership.Iden
 	query := api.OwnerQuery(owner)
 	query.Set("name", name)
 
-	list, err := listOfPool[api.NamedJob](ctx, svc.cfg.Owners(), "/v1/names", query)
+	list, err := listOfPool[api.NamedJob](ctx, svc.cfg.Owners(), nil, "/v1/names", query)
 	list.Items = append([]api.NamedJob{}, list.Items...)
 	if err != nil {
 		list.Incomplete = true

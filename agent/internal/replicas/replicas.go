@@ -90,6 +90,16 @@ func (a *Answer) Records(own Record) []Record {
 	return []Record{own}
 }
 
+// OldestJob returns the oldest job that the answers name, or zero.
+func OldestJob(answers []Answer) (oldest tasks.ID) {
+	for _, a := range answers {
+		if oldest.IsZero() || !a.Job.IsZero() && a.Job.Compare(oldest) < 0 {
+			oldest = a.Job
+		}
+	}
+	return oldest
+}
+
 // Claims holds the keys that one replica is claiming.
 type Claims struct {
 	Node string

@@ -195,6 +195,7 @@ export class Detail {
 			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `job ${shortID(r.retry_of)}`), '.'),
 			runState(r) !== 'done' && this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} per second` : ` · ${Math.round(rate * 60)} per minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
+			r.key && el('p.note', 'Key: ', el('code', r.key)),
 			settings(r) && el('p.note', `Settings: ${settings(r)}`),
 			r.waits && el(r.running || isOnTime(r) ? 'p.note' : 'p.warn', waitText(r)),
 		];

@@ -22,10 +22,13 @@ import (
 // TaskTable builds a table of tasks and jobs, as "scagent tasks" prints it. A job with a single
 // task is shown as that task.
 type TaskTable struct {
-	Now    time.Time
-	Width  int // the maximum width; 0 means no limit, as for piped output
+	Now       time.Time
+	Width     int  // the maximum width; 0 means no limit, as for piped output
+	ShowsKeys bool // set for a list of different jobs
+
 	rows   render.Table
 	owners []string // the owner of each row
+	keys   []string // the key of each row, or "-"
 	usages render.Usages
 }
 
@@ -33,7 +36,7 @@ func (t *TaskTable) Task(k *api.TaskStatus) { t.task(k, k.Rounds) }
 
 func (t *TaskTable) task(k *api.TaskStatus, rounds []tasks.ID) {
 	details := render.JoinNonEmpty("; ", Details(k), render.UsageLine(t.usages[k.ID]), t.roundsText(rounds))
-	t.add(k.ID, k.Owner, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.Now), details)
+	t.add(k.ID, k.Owner, k.Key, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.Now), details)
 }
 
 func (t *TaskTable) run(r *api.RunSummary) {
@@ -50,7 +53,7 @@ func (t *TaskTable) run(r *api.RunSummary) {
 	stalled := r.Running == 0 || r.Preparing > 0 || r.Wait.Is(tasks.WaitFiles)
 	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", cmdmsg.Summary(r.Waits)))
 	text += render.Prefixed("; ", t.roundsText(rounds))
-	t.add(r.Run, r.Owner, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
+	t.add(r.Run, r.Owner, r.Key, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
 }
 
 // roundsText returns "retried as" followed by the IDs of a job's retries, or "" if there are none.
@@ -66,7 +69,7 @@ func (t *TaskTable) idText(id tasks.ID) string {
 	return id.Short()
 }
 
-func (t *TaskTable) add(id tasks.ID, owner, command, input, state, worker string, queued *api.Time, took, details string) {
+func (t *TaskTable) add(id tasks.ID, owner, key, command, input, state, worker string, queued *api.Time, took, details string) {
 	age := "-"
 	if queued != nil {
 		age = ageText(t.Now.Sub(queued.Time))
@@ -74,11 +77,12 @@ func (t *TaskTable) add(id tasks.ID, owner, command, input, state, worker string
 
 	row := []string{t.idText(id), command, input, state, worker, age, took, details}
 	t.owners = append(t.owners, cmp.Or(owner, "-"))
+	t.keys = append(t.keys, cmp.Or(key, "-"))
 	t.rows = append(t.rows, lists.Map(row, func(cell string) string { return cmp.Or(cell, "-") }))
 }
 
-// String returns the table. It has an INPUT column only if some row has an input, and an OWNER
-// column only if there are several owners.
+// String returns the table. It has an INPUT or KEY column only if some row has an input or a key,
+// and an OWNER column only if there are several owners.
 func (t *TaskTable) String() string {
 	const input = 2
 	all := append(render.Table{{"ID", "COMMAND", "INPUT", "STATE", "WORKER", "AGE", "TOOK", "DETAILS"}}, t.rows...)
@@ -88,11 +92,17 @@ func (t *TaskTable) String() string {
 		}
 	}
 
-	if t.hasSeveralOwners() {
+	addColumn := func(heading string, cells []string) {
 		column := len(all[0]) - 1 // before the details, so that the other columns keep their places
-		for i, owner := range append([]string{"OWNER"}, t.owners...) {
-			all[i] = slices.Insert(all[i], column, owner)
+		for i, cell := range append([]string{heading}, cells...) {
+			all[i] = slices.Insert(all[i], column, cell)
 		}
+	}
+	if t.hasSeveralOwners() {
+		addColumn("OWNER", t.owners)
+	}
+	if t.ShowsKeys && slices.ContainsFunc(t.keys, func(key string) bool { return key != "-" }) {
+		addColumn("KEY", t.keys)
 	}
 	return all.Within(t.Width)
 }

@@ -111,6 +111,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *api.Report, usa
 	}
 	b.Add("Retry", render.If(!t.Retry.IsZero(), t.Retry.String()))
 	b.Add("Name", t.Name)
+	b.Add("Key", t.Key)
 	b.Add("Owner", t.Owner)
 	b.Add("Kind", string(t.Kind))
 	b.Add("Command", t.Command)
@@ -235,6 +236,7 @@ func formatRun(r *api.RunOverview, report *api.Report, saved []api.TaskStatus, u
 	}
 
 	b.Add("Name", r.Name)
+	b.Add("Key", r.Key)
 	b.Add("Owner", r.Owner)
 	b.Add("Command", r.Command)
 	if len(r.Tasks) > 0 {

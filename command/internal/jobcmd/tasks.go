@@ -28,18 +28,22 @@ const maxListed = 10_000
 // tasksOptions are the parsed arguments of tasks.
 type tasksOptions struct {
 	cmdutil.Common
-	states []string // the values of -state; empty means all
-	limit  int
-	mine   bool
-	here   bool
-	pool   bool
-	filter listFilter
-	after  string // an ID or the end of one; if empty, the newest tasks are listed
+	states   []string // the values of -state; empty means all
+	function string
+	key      string
+	limit    int
+	mine     bool
+	here     bool
+	pool     bool
+	filter   listFilter
+	after    string // an ID or the end of one; if empty, the newest tasks are listed
 }
 
 func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 	o.limit = 50
 	f.Words(&o.states, "state", "`STATE,…`: list only tasks in these states; the choices are queued, running, done, failed, cancelled and lost", lists.Convert[string](states)...)
+	f.Text(&o.function, "function", "list only calls of the Go function `NAME`")
+	f.Text(&o.key, "key", "list only the tasks of jobs with this `KEY`")
 	f.Bool(&o.mine, "mine", "list only the jobs that you submitted on this host")
 	o.filter.define(f)
 	f.Int(&o.limit, "limit", "list only the newest `N` tasks or jobs; with -after, list the first N instead")
@@ -55,10 +59,10 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 		if o.limit < 1 || o.limit > maxListed {
 			return fmt.Errorf("invalid -limit %d: expected 1 to %d", o.limit, maxListed)
 		}
-		if others := f.Given("state", "after", "mine", "owner", "since", "pool"); o.here && len(others) > 0 {
+		if others := f.Given("state", "function", "key", "after", "mine", "owner", "since", "pool"); o.here && len(others) > 0 {
 			return fmt.Errorf("%s can't be used with -here, which lists every task running on this host", others[0])
 		}
-		if others := f.Given("state", "after", "since"); o.pool && len(others) > 0 {
+		if others := f.Given("state", "function", "key", "after", "since"); o.pool && len(others) > 0 {
 			return fmt.Errorf("%s can't be used with -pool, which lists the unfinished jobs of all hosts", others[0])
 		}
 		if o.mine && o.filter.owner != "" {
@@ -97,8 +101,9 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		}
 	}
 
-	incomplete := false
+	var incomplete, lacksReplica bool
 	cl = cl.OnIncomplete(func() { incomplete = true })
+	cl = cl.OnMissingReplica(func() { lacksReplica = true })
 
 	var list []api.TaskStatus
 	runs, known, err := o.runs(ctx, cl)
@@ -113,11 +118,16 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	if err == nil && incomplete {
 		e.Warn("the list omits the keepers' jobs, because the keepers didn't respond")
 	}
+	if err == nil && lacksReplica {
+		e.Warn("the list omits the jobs of a replica of this program, because it didn't respond")
+	}
+
+	isComplete := !incomplete && !lacksReplica
 	switch {
 	case err != nil:
 		return 0, err
 	case !o.Quiet:
-		explainTasks(e, ctx, cl, len(runs)+len(list) == 0 && !o.JSON && !incomplete, o)
+		explainTasks(e, ctx, cl, len(runs)+len(list) == 0 && !o.JSON && isComplete, o)
 		defer noteKeepersOfList(e, ctx, cl) // after the list, because a silent keeper delays it
 	}
 
@@ -127,7 +137,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	nameLastRunsAsListed(runs)
 	loadAttempts(ctx, cl, list, runs)
-	t := TaskTable{Now: time.Now(), Width: e.Columns()}
+	t := TaskTable{Now: time.Now(), Width: e.Columns(), ShowsKeys: true}
 	for i := range runs {
 		t.run(&runs[i])
 	}
@@ -167,9 +177,9 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	}
 
 	if empty && len(info.QueuesAside) == 0 {
-		e.Messages().Print(cmdmsg.Status, "agent %q has no tasks%s%s", info.Name, render.If(o.mine, " from "+info.Owner)+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
+		e.Messages().Print(cmdmsg.Status, "agent %q has no tasks%s%s", info.Name, render.If(o.mine, " from "+info.Owner)+o.labelText()+o.filter.String(), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
 		pointToHere(e, &info, o.states)
-		if len(o.states) == 0 {
+		if len(o.states) == 0 && o.labelText() == "" {
 			pointToPool(ctx, e, cl)
 		}
 	}
@@ -178,10 +188,16 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	}
 }
 
+// labelText describes -function and -key for a message, as in " of charge with the key order-17".
+func (o *tasksOptions) labelText() string {
+	return render.Prefixed(" of ", o.function) + render.Prefixed(" with the key ", o.key)
+}
+
 // runs returns the jobs to list. known is false if tasks must be listed instead, because the
 // options ask for tasks.
 func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.RunSummary, known bool, err error) {
-	if o.JSON || len(o.states) > 0 || o.after != "" {
+	selectsTasks := len(o.states) > 0 || o.labelText() != "" || o.after != ""
+	if o.JSON || selectsTasks {
 		return nil, false, nil
 	}
 
@@ -191,8 +207,9 @@ func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.
 
 // selectTasks returns the tasks to list, in the order of their submission.
 func (o *tasksOptions) selectTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client) ([]api.TaskStatus, error) {
+	f := client.Filter{Function: o.function, Key: o.key, Limit: o.request(), Newest: o.after == ""}
 	if len(o.states) > 0 || o.after != "" {
-		f := client.Filter{States: lists.Convert[tasks.State](o.states), Limit: o.request(), Newest: o.after == ""}
+		f.States = lists.Convert[tasks.State](o.states)
 		if !f.Newest {
 			var err error
 			if f.After, err = FindID(ctx, e, cl, o.after); err != nil {
@@ -203,13 +220,15 @@ func (o *tasksOptions) selectTasks(ctx context.Context, e *cmdutil.Env, cl *clie
 	}
 
 	firstFinal := slices.Index(states, tasks.StateDone)
-	limit := o.request()
-	list, err := cl.Tasks(ctx, client.Filter{States: states[:firstFinal], Limit: limit, Newest: true})
-	if err != nil || len(list) == limit {
+	f.States = states[:firstFinal]
+	list, err := cl.Tasks(ctx, f)
+	if err != nil || len(list) == f.Limit {
 		return list, err
 	}
 
-	ended, err := cl.Tasks(ctx, client.Filter{States: states[firstFinal:], Limit: limit - len(list), Newest: true})
+	f.States = states[firstFinal:]
+	f.Limit -= len(list)
+	ended, err := cl.Tasks(ctx, f)
 	if err != nil {
 		return nil, err
 	}

@@ -61,3 +61,20 @@ func TestStatusShowsAttempt(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyIsShown(t *testing.T) {
+	task := api.TaskStatus{Key: "charge/17"}
+	run := api.RunOverview{Key: task.Key}
+	table := TaskTable{ShowsKeys: true}
+	table.Task(&task)
+
+	for _, text := range []string{
+		formatTask(&task, &run, &api.Report{}, nil, "", time.Now(), 0),
+		formatRun(&run, &api.Report{}, nil, nil, "", time.Now(), 0),
+		table.String(),
+	} {
+		if !strings.Contains(text, task.Key) {
+			t.Errorf("the key is missing from\n%s", text)
+		}
+	}
+}

@@ -137,6 +137,28 @@ func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
 	}
 }
 
+func TestTasksSendsFiltersAndReportsMissingReplica(t *testing.T) {
+	t.Parallel()
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if r.URL.Path != "/v1/tasks" {
+			w.Write([]byte("{}"))
+			return
+		}
+		if q := r.URL.Query(); q.Get("function") != "charge" || q.Get("key") != "order-17" {
+			t.Errorf("the query is %q, want the function and the key", r.URL.RawQuery)
+		}
+		w.Header().Set(api.IncompleteHeader, api.MissingReplicas)
+		w.Write([]byte("[]"))
+	}))
+
+	e := cmdtest.NewConsole("")
+	command.Run(&e.Env, []string{"tasks", "-function", "charge", "-key", "order-17", "-addr", addr})
+	if said := e.Err.String(); !strings.Contains(said, "omits the jobs of a replica") || strings.Contains(said, "has no tasks") {
+		t.Errorf("tasks says %q, want only a warning about the replica", said)
+	}
+}
+
 func TestTasksSaysThatWorkerTokenHidesJobsOfKeepers(t *testing.T) {
 	t.Parallel()
 	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

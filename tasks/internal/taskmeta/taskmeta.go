@@ -73,3 +73,6 @@ const (
 // RemovedSecret replaces the value of a secret variable that an agent no longer stores. No worker
 // runs a task that contains it.
 const RemovedSecret = "\x00"
+
+// Program is the note that identifies the Go program that has enqueued a job.
+const Program Key = "scagent-program"

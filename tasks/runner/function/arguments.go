@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// arguments returns the arguments as a tasks.Handler takes them.
-func arguments(ctx context.Context, a *tasks.Attempt) ([]byte, tasks.Encoding, error) {
+// Arguments returns the arguments as a tasks.Handler takes them.
+func Arguments(ctx context.Context, a *tasks.Attempt) ([]byte, tasks.Encoding, error) {
 	packed, err := Packed(ctx, a)
 	if packed != nil || err != nil {
 		return packed, tasks.Msgpack, err

@@ -94,7 +94,7 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 		return stopped(ctx, nil)
 	}
 
-	args, enc, err := arguments(ctx, a)
+	args, enc, err := Arguments(ctx, a)
 	if err != nil {
 		return process.Failure(ctx, err)
 	}

@@ -32,6 +32,12 @@ type Memory interface {
 
 	// SetLoader sets r.Load if the function's return value is stored in a file.
 	SetLoader(r *tasks.Result)
+
+	// KeyOf returns the key of a run, which the results in the journal don't contain.
+	KeyOf(run tasks.ID) string
+
+	// QuickLabel returns the label of a task if that is known without reading the task.
+	QuickLabel(task tasks.ID) (l Label, isKnown bool)
 }
 
 // Archive reads tasks and runs from one master's journal.
@@ -73,6 +79,7 @@ func (ar *Archive) Task(id tasks.ID) (r *tasks.Result, number uint32, err error)
 
 	if err == nil {
 		ar.memory.SetLoader(r)
+		r.Key = ar.memory.KeyOf(r.Run)
 	}
 	return r, number, err
 }

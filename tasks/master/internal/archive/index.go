@@ -63,16 +63,11 @@ func unmarkedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
 	return ids
 }
 
-// endedIDsOfOwner returns the ids of the ended tasks that belong to the listing's owner. The
-// journal has no index of owners, so this reads one task from each block, and every task that isn't
-// in a block.
-func (l *listing) endedIDsOfOwner(s *record.Scanner) (ids []tasks.ID) {
-	if l.Owner == AnyOwner {
+// selectedEndedIDs returns the ids of the ended tasks that have the listing's owner and label.
+func (l *listing) selectedEndedIDs(s *record.Scanner) (ids []tasks.ID) {
+	if l.Owner == AnyOwner && l.Label == (Label{}) {
 		return endedIDs(s, l)
 	}
-
-	var block record.Span // the block of the last task read
-	selected := false     // whether that task belongs to the owner
 
 	page := *l
 	page.Limit = PageTasks
@@ -83,12 +78,7 @@ func (l *listing) endedIDsOfOwner(s *record.Scanner) (ids []tasks.ID) {
 		}
 
 		for _, id := range some {
-			if block.Compare(id) != 0 {
-				r, _, err := l.ar.Task(id)
-				selected = err == nil && l.ar.Selects(l.Owner, r.Run, r.Owner)
-				block = l.ar.cachedSpan(id)
-			}
-			if selected {
+			if l.selects(id) {
 				ids = append(ids, id)
 			}
 		}
@@ -96,4 +86,31 @@ func (l *listing) endedIDsOfOwner(s *record.Scanner) (ids []tasks.ID) {
 		page.skipTo(some[len(some)-1])
 	}
 	return ids[:min(len(ids), l.Limit)]
+}
+
+// selects reports whether an ended task has the listing's owner and label. The journal has no index
+// of either, so it may have to read the task.
+func (l *listing) selects(id tasks.ID) bool {
+	if l.rejected.Compare(id) == 0 {
+		return false
+	}
+	if l.accepted.Compare(id) == 0 && l.Label.Function == "" { // the tasks of a batch may call different functions
+		return true
+	}
+	if label, isKnown := l.ar.memory.QuickLabel(id); isKnown && !l.Label.Matches(label) {
+		return false
+	}
+
+	r, _, err := l.ar.Task(id)
+	if err != nil {
+		return false
+	}
+
+	hasKey := Label{Key: l.Label.Key}.Matches(LabelOf(r))
+	if !hasKey || !l.ar.Selects(l.Owner, r.Run, r.Owner) {
+		l.rejected = l.ar.cachedSpan(id)
+		return false
+	}
+	l.accepted = l.ar.cachedSpan(id)
+	return l.Label.Matches(LabelOf(r))
 }

@@ -16,6 +16,9 @@ const PageTasks = 256
 type listing struct {
 	Query
 	ar *Archive
+
+	// The last blocks whose run has passed or failed the filters for the owner and the key.
+	accepted, rejected record.Span
 }
 
 // List returns the tasks that q selects, in order of submission. If there is an error, it still
@@ -50,12 +53,20 @@ func (l *listing) inMemory() (rs []*tasks.Result) {
 	page := l.Query
 	for next := l.ar.memory.Pager(); len(rs) < l.Limit; {
 		page.Limit = min(PageTasks, l.Limit-len(rs))
+		if l.Label != (Label{}) { // few tasks of a page may match
+			page.Limit = PageTasks
+		}
+
 		some := next(page)
 		if len(some) == 0 {
 			break
 		}
 
-		rs = append(rs, some...)
+		for _, r := range some {
+			if l.Label.Matches(LabelOf(r)) {
+				rs = append(rs, r)
+			}
+		}
 		page.skipTo(some[len(some)-1].ID)
 	}
 	return rs
@@ -64,7 +75,7 @@ func (l *listing) inMemory() (rs []*tasks.Result) {
 // ended lists ended tasks in the journal.
 func (l *listing) ended() (rs []*tasks.Result, _ error) {
 	s := record.Scanner{Reader: l.ar.journal}
-	for _, id := range l.endedIDsOfOwner(&s) {
+	for _, id := range l.selectedEndedIDs(&s) {
 		r, _, err := l.ar.Task(id)
 		if err == nil {
 			rs = append(rs, Trim(r))
@@ -100,7 +111,7 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 			}
 
 			r, _, err := l.ar.Task(id) // after a restart, some tasks of a block may have ended
-			if err == nil && r.State == tasks.StateQueued {
+			if err == nil && r.State == tasks.StateQueued && l.Label.Matches(LabelOf(r)) {
 				rs = append(rs, r)
 			}
 			if err != nil || len(rs) == l.Limit {

@@ -7,10 +7,11 @@ import (
 )
 
 // Query selects the tasks to list. The cost of a query depends mainly on the number of tasks that it
-// returns. But successful tasks and owners have no index, so a query that selects by either may
-// also scan tasks that it omits.
+// returns. But successful tasks, owners and labels have no index in the journal, so a query that
+// selects by them may also scan tasks that it omits.
 type Query struct {
 	Owner  OwnerFilter
+	Label  Label
 	States []tasks.State // empty selects all states
 	Limit  int
 
