@@ -53,6 +53,7 @@ func (k *talker) Handler() tasks.Handler {
 // output on the third.
 func talking(t *testing.T, k *talker, opts ...any) (c *agenttest.Cluster, run, task tasks.ID) {
 	t.Helper()
+	opts = append(opts, func(_ int, cfg *agent.Config) { cfg.Program = "" }) // replicas would list each other's jobs
 	c = agenttest.New(t, 3, append(opts, agenttest.Setup(func(_ int, a *agent.Agent) { a.Handle(k) }))...)
 	c.WaitMembers(t)
 	r, err := c.Agent(1).Submit(t.Context(), agentlab.Submission(tasks.Task{Kind: tasks.Function, Name: "talk"}, tasks.On("n3")))
