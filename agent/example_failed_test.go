@@ -25,11 +25,13 @@ func ExampleJobs_List() {
 		}
 		return o.Cents, nil
 	})
+	var a *agent.Agent
 	alert := func(ctx context.Context, next func(context.Context) error) error {
 		err := next(ctx)
 		if tasks.IsFinalFailure(ctx, err) {
 			info := tasks.FromContext(ctx)
-			fmt.Printf("ALERT: %s has failed in attempt %d: %v\n", info.Function, info.Attempt, err)
+			job, _ := a.Jobs().Get(context.WithoutCancel(ctx), info.Task)
+			fmt.Printf("ALERT: %s has failed in attempt %d: %v\n", job.Key, info.Attempt, err)
 		}
 		return err
 	}
@@ -43,7 +45,7 @@ func ExampleJobs_List() {
 	ctx := context.Background()
 	cfg := alone() // in a program: agent.EmbeddedConfig()
 	cfg.StateDir = dir
-	a, err := agent.New(cfg)
+	a, err = agent.New(cfg)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -80,7 +82,7 @@ func ExampleJobs_List() {
 
 	fmt.Println(payment.Wait(ctx))
 	// Output:
-	// ALERT: charge has failed in attempt 2: the bank is down
+	// ALERT: charge/4711 has failed in attempt 2: the bank is down
 	// retry of charge/4711 {4711 995} <nil>
 	// 995 <nil>
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -49,6 +50,21 @@ func init() {
 		}
 		return time.Now
 	}
+}
+
+// FailToStartSchedule claims the run of the agent's first schedule at a time, and then gives up as
+// with a full disk.
+func (a *Agent) FailToStartSchedule(ctx context.Context, at time.Time) error {
+	schedules, err := a.master.Schedules()
+	if err != nil {
+		return err
+	}
+
+	release, err := a.claimRun(ctx, &schedules[0].Submission, master.Due{At: at, Remains: func(time.Time) bool { return true }})
+	if err == nil {
+		release(false)
+	}
+	return err
 }
 
 // BlobStats returns the statistics of the blob store.

@@ -86,7 +86,8 @@ func (j Jobs) submit(ctx context.Context, spec JobSpec, items []BatchItem, send 
 
 // Retry reruns a job's unsuccessful tasks, with the changes in spec. For a schedule, it starts a
 // run now. The job keeps its ID, and must be stored by this agent, by the keepers, or by a copy
-// or replica of the program. Retry returns an error if no task needs a retry.
+// or replica of the program. Retry returns an error if no task needs a retry, or if a later job
+// with the same key hasn't failed.
 func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 	options, err := sparseOptions(spec.Options)
 	if err != nil {
@@ -118,7 +119,10 @@ func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 		}
 		req.Image = api.ImageSpecOf(image)
 
-		_, err = j.a.service.Retry(ctx, id, req)
+		round, err := j.a.service.Retry(ctx, id, req)
+		if err == nil && round.Value.Duplicate {
+			return errKeyOfLaterJob(id, round.Value.Run)
+		}
 		return err
 	})
 }

@@ -110,7 +110,10 @@ func (a *Agent) claimKeyOfRetry(ctx context.Context, s *tasks.Submission) (relea
 		return release, err
 	}
 	release()
+	return nil, errKeyOfLaterJob(s.Options.Round.Job, other)
+}
 
-	text := fmt.Sprintf("can't retry %s, because job %s on another replica has the same key", s.Options.Round.Job.Short(), other.Short())
-	return nil, &api.Error{Code: api.CodeNotRepeatable, Message: text, Status: http.StatusConflict}
+func errKeyOfLaterJob(job, later tasks.ID) error {
+	text := fmt.Sprintf("can't retry %s, because the later job %s has the same key and hasn't failed", job.Short(), later.Short())
+	return &api.Error{Code: api.CodeNotRepeatable, Message: text, Status: http.StatusConflict}
 }

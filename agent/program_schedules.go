@@ -18,8 +18,7 @@ import (
 
 // Without keepers, a schedule of Every is a replicas.Record, which replicas exchange when they meet
 // and when it changes. Each replica keeps a job for it. When that job is due, the replica claims the
-// run, and announces it to the others before it starts. So a run may be lost with its starter, but
-// isn't started twice.
+// run, starts it, and announces it to the others.
 
 // exchangeRetry is how long to wait before telling a replica again that didn't answer.
 const exchangeRetry = 5 * time.Second
@@ -131,6 +130,21 @@ func (a *Agent) programNodes() (nodes []string) {
 	return a.withoutSiblings(nodes)
 }
 
+// schedulesWithHeirs returns how many of owner's schedules go on at another replica if this one stops.
+func (a *Agent) schedulesWithHeirs(owner *Agent) (n int) {
+	if len(a.programNodes()) == 0 {
+		return 0
+	}
+
+	schedules, _ := owner.master.Schedules() // there are none if it is closed
+	for _, s := range schedules {
+		if replicas.RecordOf(&s.Submission).Host == "" {
+			n++
+		}
+	}
+	return n
+}
+
 // exchange sends records to nodes, and returns the answers of those that have answered.
 func (a *Agent) exchange(ctx context.Context, nodes []string, records []replicas.Record) []replicas.Answer {
 	q := replicas.Question{Program: a.document.Program, Schedules: records, Merges: true}
@@ -145,7 +159,7 @@ func (a *Agent) exchange(ctx context.Context, nodes []string, records []replicas
 		for _, r := range records {
 			q := replicas.Question{Program: a.document.Program, Key: r.Key, Line: r.Line(), Schedule: r.Definition}
 			if old, err := a.askReplica(ctx, answer.Node, q); err == nil {
-				answers[i].Schedules = append(answers[i].Schedules, old.Records(r)...)
+				answers[i].Schedules = append(answers[i].Schedules, old.Records(r, wallClock(&a.cfg)())...)
 			}
 		}
 	}
@@ -221,14 +235,16 @@ func (a *Agent) claimRun(ctx context.Context, s *tasks.Submission, due master.Du
 		return nil, err
 	}
 
-	record.Last = due.At.UTC()
-	program.announceRun(ctx, record, answers)
-
 	return func(hasStarted bool) {
-		if hasStarted {
-			a.schedules.Merge(ctx, []replicas.Record{record}) // the job has its own note of the run
+		if !hasStarted { // another replica may do better
+			endClaim()
+			return
 		}
+
+		record.Last = due.At.UTC()
+		a.schedules.Merge(ctx, []replicas.Record{record}) // the job has its own note of the run
 		endClaim()
+		program.announceRun(ctx, record, answers)
 	}, nil
 }
 
@@ -244,9 +260,9 @@ func (a *Agent) recordIfDue(ctx context.Context, own replicas.Record, answers []
 	var news []replicas.Record
 	isTaken := false
 	for _, answer := range answers {
-		news = append(news, answer.Records(own)...)
+		news = append(news, answer.Records(own, due.At)...)
 
-		// The copy of release 12 has its own times.
+		// A newer copy of release 12 has its own times.
 		hasOwnRun := !answer.Merges && answer.LastRun.After(due.Since)
 		isTaken = isTaken || answer.Running || hasOwnRun
 	}
@@ -311,18 +327,16 @@ func (j Jobs) RemoveSchedule(ctx context.Context, name string) error {
 func (a *Agent) findSchedule(ctx context.Context, key string) (tasks.ID, error) {
 	q := replicas.Question{Key: key, ScheduleOf: new(tasks.Line(a.cfg.Program))}
 
-	keepers, isKept := jobs.PoolOf(a.pool.Members())
-	if !isKept {
-		answer, err := a.askOwnHost(ctx, q)
-		return answer.Job, err
+	var answer replicas.Answer
+	var err error
+	if keepers, isKept := jobs.PoolOf(a.pool.Members()); !isKept {
+		answer, err = a.askOwnHost(ctx, q)
+	} else if answer, err = a.askReplica(ctx, keepers.ID, q); err != nil || answer.Busy {
+		err = errors.New("can't remove the schedule, because the keepers aren't responding; hint: check them with: scagent keep")
 	}
 
-	answer, err := a.askReplica(ctx, keepers.ID, q)
-	switch {
-	case err != nil || answer.Busy:
-		return answer.Job, errors.New("can't remove the schedule, because the keepers aren't responding; hint: check them with: scagent keep")
-	case !answer.Merges:
-		return answer.Job, errors.New("can't find a schedule by its name at keepers of release 12; hint: upgrade them, or use: scagent cancel ID")
+	if err == nil && !answer.Merges {
+		err = errors.New("can't remove the schedule, because release 12 stores it; hint: upgrade the keepers and this host's other copies, or use: scagent cancel ID")
 	}
-	return answer.Job, nil
+	return answer.Job, err
 }

@@ -223,6 +223,17 @@ func TestReplicaWithWrongDateDoesNotStopSchedule(t *testing.T) {
 	})
 }
 
+func TestRunThatCannotBeStoredIsLeftToOtherReplicas(t *testing.T) {
+	inShop(t, func(s *shop) {
+		s.start()
+		if err := s.Agent(1).FailToStartSchedule(s.t.Context(), time.Now().Add(reportPeriod)); err != nil {
+			s.t.Fatal(err)
+		}
+		s.Kill(1)
+		s.expect("v1")
+	})
+}
+
 func TestRemoveScheduleNeedsNoFunction(t *testing.T) {
 	for _, hasKeepers := range []bool{false, true} {
 		t.Run(fmt.Sprint("keepers=", hasKeepers), func(t *testing.T) {
@@ -349,7 +360,7 @@ func (s *shop) checkPeriods(origin, end time.Time, mayMiss, mayRepeat []span) {
 	// A clock that is ahead starts a run shortly before its period.
 	counts := map[time.Duration]int{}
 	for run := range s.runs {
-		counts[(run.Time().Sub(origin) + 30*time.Second).Truncate(reportPeriod)]++
+		counts[(run.Time().Sub(origin)+30*time.Second).Truncate(reportPeriod)]++
 	}
 
 	for at := reportPeriod; origin.Add(at).Before(end); at += reportPeriod {

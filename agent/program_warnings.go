@@ -161,7 +161,7 @@ func (a *Agent) warnOfWaitingJobs() {
 
 	open := 0
 	for _, owner := range a.siblings.agentsOr(a) {
-		open += owner.master.StoredOpenRuns()
+		open += owner.master.StoredOpenRuns() - a.schedulesWithHeirs(owner)
 	}
 
 	place := a.home.StateDir

@@ -73,8 +73,9 @@ func TestScheduleTakesTimesOfRelease12(t *testing.T) {
 	old := Answer{Job: ids.TakeAt(1, epoch), LastRun: epoch.Add(time.Hour)}
 
 	own := defined("a", epoch.Add(2*time.Hour))
-	got := merge(own, old.Records(own)[0])
-	if !got.Times.Origin.Equal(epoch) || !got.Last.Equal(old.LastRun) || !got.IsActive() {
-		t.Errorf("the record is %+v, want the origin %v and the last run %v", got, epoch, old.LastRun)
+	now := own.Since
+	got := merge(own, old.Records(own, now)[0])
+	if !got.Times.Origin.Equal(epoch) || !got.Done(now).Equal(now) || !got.IsActive() {
+		t.Errorf("the record is %+v, want the origin %v and nothing to catch up", got, epoch)
 	}
 }

@@ -75,17 +75,23 @@ type Answer struct {
 	Node string `json:"-"` // who has answered; set by Claims
 }
 
-// Records returns the records in the answer to a question about own. An answer of release 12 says
-// when its equal schedule began and last ran.
-func (a *Answer) Records(own Record) []Record {
+// Records returns the records in the answer to a question about own.
+//
+// An answer of release 12 says when its equal schedule began and last ran, but not which times it
+// has skipped, or whether it is on hold. If that schedule is the older one, it therefore sets the
+// times, and is left to start the runs.
+func (a *Answer) Records(own Record, now time.Time) []Record {
 	if a.Merges || a.Job.IsZero() {
 		return a.Schedules
 	}
 
 	own.Last = a.LastRun
-	if !own.Times.RunsAtOrigin {
-		own.Since = a.Job.Time().UTC()
-		own.Times.Origin = own.Since
+	if began := a.Job.Time().UTC(); !began.After(own.Since) {
+		own.Last = now.UTC()
+		own.Since = began
+		if !own.Times.RunsAtOrigin {
+			own.Times.Origin = began
+		}
 	}
 	return []Record{own}
 }

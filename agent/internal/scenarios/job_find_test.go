@@ -213,15 +213,18 @@ func TestAnyReplicaRetriesFailedJob(t *testing.T) {
 	})
 }
 
-func TestRetryDoesNotRepeatWorkOfAnotherReplica(t *testing.T) {
+func TestRetryDoesNotRepeatWorkOfLaterJob(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
-		failed := s.order(1, -1)
-		s.isRepaired.Store(true)
-		s.order(2, -1)
+		for later := 1; later <= 2; later++ { // the same replica, and another one
+			s.isRepaired.Store(false)
+			failed := s.order(1, -later)
+			s.isRepaired.Store(true)
+			s.order(later, -later)
 
-		err := s.Agent(3).Jobs().Retry(t.Context(), failed.ID, agent.RetrySpec{})
-		if err == nil || !strings.Contains(err.Error(), "same key") {
-			t.Errorf("Retry = %v, want an error about the key", err)
+			err := s.Agent(3).Jobs().Retry(t.Context(), failed.ID, agent.RetrySpec{})
+			if err == nil || !strings.Contains(err.Error(), "same key") {
+				t.Errorf("Retry after a job on n%d = %v, want an error about the key", later, err)
+			}
 		}
 	})
 }

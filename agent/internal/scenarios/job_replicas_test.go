@@ -149,6 +149,23 @@ func TestReplicasStartEachScheduledRunOnce(t *testing.T) {
 	}
 }
 
+func TestStopWarnsOfScheduleOnlyAtLastReplica(t *testing.T) {
+	t.Parallel()
+
+	var logged sharedLog
+	agentlab.InKeptPool(t, 2, func(t *testing.T, p *agentlab.KeptPool) {
+		scheduleNaps(t, p.Agent(1), "1h", 1, tasks.JobOptions{})
+
+		for i := 1; i <= 2; i++ {
+			time.Sleep(time.Minute)
+			p.Agent(i).Stop(t.Context())
+			if hasWarned := logged.contains("will wait"); hasWarned != (i == 2) {
+				t.Errorf("after replica %d has stopped, the log has a warning: %t", i, hasWarned)
+			}
+		}
+	}, agenttest.KeepState(t), logged.option)
+}
+
 func TestScheduleForOwnHostStaysPerHost(t *testing.T) {
 	amongReplicas(t, func(t *testing.T, p *agentlab.KeptPool) {
 		for i := 1; i <= 3; i++ {
