@@ -19,6 +19,10 @@ import (
 // minListedBytes is the size of the smallest blob whose listing is worth a round trip.
 const minListedBytes = 16 << 10
 
+// minSampledBytes is the size from which a file's samples are compared before its listing is
+// requested.
+const minSampledBytes = 8 << 20
+
 // maxListingBytes limits the uncompressed size of a listing.
 const maxListingBytes = 256 << 20
 
@@ -34,7 +38,8 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 	}
 
 	relatives := d.s.openRelatives(ctx, k)
-	if !relatives.mayHave(k.Name, d.total) {
+	if !d.mayReuse(ctx, relatives, k.Name) {
+		relatives.close()
 		d.decline(fallback.BlobNoBase, nil)
 		return nil, nil
 	}
@@ -85,13 +90,32 @@ func (d *download) guessedBytes() int64 {
 	return onFastLink
 }
 
-// mayHave reports whether the bases might contain part of a new blob, so that its listing is worth
-// requesting. name is empty for a tree, and size is 0 if it is unknown.
-func (r *relativeFiles) mayHave(name string, size int64) bool {
-	if name == "" || size == 0 {
+// mayReuse reports whether the bases might contain part of the blob, so that its listing is worth
+// requesting. name is empty for a tree.
+func (d *download) mayReuse(ctx context.Context, r *relativeFiles, name string) bool {
+	if name == "" || d.total == 0 {
 		return len(r.bases) > 0
 	}
-	return slices.ContainsFunc(r.bases, func(b *listing.Base) bool { return b.Index.MayResemble(name, size) })
+
+	var files []*io.SectionReader
+	for _, b := range r.bases {
+		for _, f := range b.Index.Resembling(name, d.total) {
+			files = append(files, io.NewSectionReader(b.Data, f.At, f.Size))
+		}
+	}
+
+	// For a listing, both hosts read the whole file before the first byte leaves. That matters only
+	// if the file is large and the link is fast.
+	isListingCheap := d.total < minSampledBytes || d.s.senders.isSlow(d.host())
+	if isListingCheap || len(files) == 0 || len(files) > maxSearches {
+		return len(files) > 0
+	}
+
+	o, err := d.askOutline(ctx, d.host(), func(io.Reader, int64) error { return ErrCorrupt })
+	if err != nil {
+		return true // the request for the listing decides
+	}
+	return slices.ContainsFunc(files, func(f *io.SectionReader) bool { return o.Find(f) != 0 })
 }
 
 // isWorthAssembling reports whether assembling the blob saves enough, given how many bytes would

@@ -103,6 +103,35 @@ func TestFirstVersionOfAProjectNeedsNoListing(t *testing.T) {
 	})
 }
 
+func TestLargeFileIsListedOnlyIfItsSamplesMatch(t *testing.T) {
+	randomFile := func(seed byte) []byte {
+		b := make([]byte, minSampledBytes)
+		rand.NewChaCha8([32]byte{seed}).Read(b)
+		return b
+	}
+
+	for name, c := range map[string]struct {
+		next []byte
+		want []string
+	}{
+		"edited":    {edited(randomFile(1), "more"), []string{outlinePath, listingPath, fileChunksPath, rangesPath}},
+		"unrelated": {randomFile(2), []string{outlinePath}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, l *meteredLink) {
+				l.speed = 100e6
+				s := mustOpen(t, t.TempDir()+"/blobs")
+				s.families = loadFamilies(s.dir + familiesFile)
+
+				k := Kin{Family: "a", Name: "model"}
+				l.fetchIn(t, s, k, randomFile(1))
+				l.fetchIn(t, s, k, c.next)
+				l.wantRequests(t, c.want...)
+			})
+		})
+	}
+}
+
 func inBubble(t *testing.T, test func(*testing.T, *meteredLink)) {
 	synctest.Test(t, func(t *testing.T) { test(t, newMeteredLink(t)) })
 }

@@ -64,16 +64,15 @@ func (l *Listing) namesOf(file int, nameOfBlob string) names {
 // Len returns the number of files.
 func (x *Index) Len() int { return len(x.files) }
 
-// MayResemble reports whether the index contains a file with the same base name as name, or with
-// roughly the given size.
-func (x *Index) MayResemble(name string, size int64) bool {
+// Resembling returns the files with the same base name as name, or with roughly the given size.
+func (x *Index) Resembling(name string, size int64) (files []chunk.Range) {
 	wanted := namesOf(name)
 	for i := range x.files {
 		if f := &x.files[i]; f.base == wanted.base || f.Size == size || isNear(f.Size, size) {
-			return true
+			files = append(files, f.Range)
 		}
 	}
-	return false
+	return files
 }
 
 // knownSum returns the sum of a file, or zero if it was not hashed yet.
