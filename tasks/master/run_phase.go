@@ -38,7 +38,9 @@ func (r *Run) moveLocked(to life.RunPhase) {
 // all its tasks have already ended.
 func (r *Run) openLocked() {
 	r.m.addNameLocked(r.id, r.Options)
-	r.addLabelLocked()
+	if !r.isLabelledLate() {
+		r.addLabelLocked()
+	}
 
 	if rec := r.startRecordLocked(); rec != nil && rec.Pending {
 		r.moveLocked(life.RunPending)

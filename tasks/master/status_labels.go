@@ -14,7 +14,8 @@ import (
 )
 
 // labels has the key and the function of every run that isn't ephemeral, so that a search needn't
-// read the runs that it skips. It is rebuilt from the runs' records at each start.
+// read the runs that it skips. It is rebuilt from the runs' records at each start. See also
+// Run.isLabelledLate.
 type labels struct {
 	// mu guards byRun. Lock order: Master.mu, then labels.mu.
 	mu    sync.RWMutex
@@ -95,6 +96,34 @@ func (ls *labels) find(filter archive.Label, states []tasks.State) (runs []tasks
 	return runs
 }
 
+// isLabelledLate reports whether r gets its label only when its task ends. A long queue of single
+// tasks would otherwise need a fifth more memory.
+func (r *Run) isLabelledLate() bool {
+	return r.batch == nil && r.count == 1 && r.Options.Round == nil && !r.Options.Ephemeral
+}
+
+// unlabelledRuns returns the runs that pass a filter, among those that may have no label yet.
+func (m *Master) unlabelledRuns(filter archive.Label) (runs []tasks.ID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, t := range m.tasks {
+		r := t.run
+		if !r.isLabelledLate() || !r.phase.IsOpen() {
+			continue
+		}
+
+		label := archive.Label{Key: r.Options.Key}
+		if filter.Function != "" {
+			label.Function = wire.FunctionName(t.Spec)
+		}
+		if filter.Matches(label) {
+			runs = append(runs, r.id)
+		}
+	}
+	return runs
+}
+
 // addLabelLocked adds a new run to Master.labels.
 func (r *Run) addLabelLocked() {
 	if r.Options.Ephemeral {
@@ -127,7 +156,14 @@ func functionOf(spec []byte) string {
 // newest result is in one of the states. Empty states select all jobs. If there are more, it prefers
 // unfinished jobs, and then newer ones. The function of a batch is that of its first task.
 func (v View) Jobs(states []tasks.State, limit int) (jobs []tasks.ID) {
-	for _, id := range v.m.candidates(v.m.labels.find(v.label, states), states) {
+	// Unlabelled runs come first, because one of them may end and get its label meanwhile.
+	var runs []tasks.ID
+	if len(states) == 0 || slices.Contains(states, tasks.StateQueued) || slices.Contains(states, tasks.StateRunning) {
+		runs = v.m.unlabelledRuns(v.label)
+	}
+	runs = append(runs, v.m.labels.find(v.label, states)...)
+
+	for _, id := range slices.Compact(v.m.candidates(runs, states)) {
 		if len(jobs) >= limit {
 			break
 		}

@@ -27,9 +27,9 @@ type request struct {
 	Metadata, Env          map[string]string
 	Task, Run              []byte
 	Attempt                uint32
-	IsLast                 bool
 	Node, Caller, CallerID string
 	Timeout                time.Duration // the time remaining; 0 means no timeout
+	IsLast                 bool
 }
 
 // packRequest returns the input of the call for an attempt.

@@ -474,14 +474,20 @@ func TestCrashEndsOnlyItsProcess(t *testing.T) {
 // A worker and a program may have different versions, so the places of the fields are fixed, and later ones are ignored.
 func TestRequestKeepsItsFormat(t *testing.T) {
 	want := request{Function: "f", Packed: []byte("p"), Args: []json.RawMessage{[]byte("1")}, Metadata: map[string]string{"m": "1"},
-		Env: map[string]string{"e": "2"}, Task: []byte("t"), Run: []byte("r"), Attempt: 3, Node: "n", Caller: "c", CallerID: "i", Timeout: 4}
-	const fields = "\xa1f\xc4\x01p\x91\xc4\x011\x81\xa1m\xa11\x81\xa1e\xa12\xc4\x01t\xc4\x01r\x03\xa1n\xa1c\xa1i\x04"
-	if b, err := tasks.Pack(&want); string(b) != "\x9c"+fields || err != nil {
-		t.Errorf("Pack = %q, %v; want a list of 12 with %q", b, err, fields)
+		Env: map[string]string{"e": "2"}, Task: []byte("t"), Run: []byte("r"), Attempt: 3, Node: "n", Caller: "c", CallerID: "i", Timeout: 4, IsLast: true}
+	const fields = "\xa1f\xc4\x01p\x91\xc4\x011\x81\xa1m\xa11\x81\xa1e\xa12\xc4\x01t\xc4\x01r\x03\xa1n\xa1c\xa1i\x04\xc3"
+	if b, err := tasks.Pack(&want); string(b) != "\x9d"+fields || err != nil {
+		t.Errorf("Pack = %q, %v; want a list of 13 with %q", b, err, fields)
 	}
 	var got request
-	if err := tasks.Unpack([]byte("\x9d"+fields+"\xa5later"), &got); err != nil || !reflect.DeepEqual(got, want) {
+	if err := tasks.Unpack([]byte("\x9e"+fields+"\xa5later"), &got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("Unpack with a further field = %+v, %v; want %+v", got, err, want)
+	}
+
+	got = request{}
+	want.IsLast = false
+	if err := tasks.Unpack([]byte("\x9c"+fields[:len(fields)-1]), &got); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("Unpack without the last field = %+v, %v; want %+v", got, err, want)
 	}
 }
 
