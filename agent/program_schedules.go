@@ -26,8 +26,8 @@ const exchangeRetry = 5 * time.Second
 // wallClock returns the clock by which an agent runs its schedules. Only tests change it.
 var wallClock = func(*Config) func() time.Time { return time.Now }
 
-// programAgent returns the agent of the program whose jobs this agent stores. A caretaker stores those of
-// a stopped copy.
+// programAgent returns the program's own agent: a itself, or the agent that started a if a is a
+// caretaker.
 func (a *Agent) programAgent() *Agent { return cmp.Or(a.host, a) }
 
 // openSchedules sets a.schedules, if this agent stores the jobs of a program.

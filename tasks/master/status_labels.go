@@ -154,7 +154,7 @@ func functionOf(spec []byte) string {
 
 // Jobs returns the first runs of up to limit jobs that pass the filter, and that have a task whose
 // newest result is in one of the states. Empty states select all jobs. If there are more, it prefers
-// unfinished jobs, and then newer ones. The function of a batch is that of its first task.
+// unfinished jobs, and then newer ones. A batch is matched by its first task's function.
 func (v View) Jobs(states []tasks.State, limit int) (jobs []tasks.ID) {
 	// Unlabelled runs come first, because one of them may end and get its label meanwhile.
 	var runs []tasks.ID
@@ -179,7 +179,7 @@ func (v View) Jobs(states []tasks.State, limit int) (jobs []tasks.ID) {
 	return jobs
 }
 
-// candidates returns those of runs that begin a job which may have a task in one of the states.
+// candidates keeps the runs that begin a job which may have a task in one of the states.
 // Unfinished jobs come first, and within both groups the newest. It reads nothing from the journal.
 func (m *Master) candidates(runs []tasks.ID, states []tasks.State) []tasks.ID {
 	wantsEnded := len(states) == 0 || slices.ContainsFunc(states, tasks.State.Final)

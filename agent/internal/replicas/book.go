@@ -243,7 +243,7 @@ func (b *Book) readJob(job *master.Schedule) {
 
 // define makes a new job the schedule's definition.
 func (r *Record) define(job *master.Schedule) {
-	// Other replicas must not merge the new times with those of an earlier, equal definition.
+	// Other replicas must not keep the times of an earlier, equal definition.
 	if !r.Defined.IsZero() {
 		r.Cancel(job.Run.ID().Time())
 	}

@@ -122,8 +122,8 @@ func merge(a, b Record) Record {
 	return a
 }
 
-// goesBefore reports whether r's times should replace those of merged, which has the same
-// definition, and the cancellations of both.
+// goesBefore reports whether merged should take r's times. Both have the same definition, and
+// merged already includes r's cancellation.
 func (r *Record) goesBefore(merged *Record) bool {
 	isCurrent := r.Since.After(merged.Cancelled)
 	if isCurrent != merged.Since.After(merged.Cancelled) {

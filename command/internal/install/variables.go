@@ -156,8 +156,8 @@ func checkStorable(value string) error {
 	return nil
 }
 
-// variablesFor returns the variables of the agent on a host: those of the installed service, unless
-// the user replaces its options, and then those of the user's shell.
+// variablesFor returns the agent's variables for a host. It keeps the installed service's variables
+// unless the user replaces the options, and adds the variables from the user's shell.
 func (r *optionRules) variablesFor(f *hostFacts) variables {
 	v := variables{}
 	if r.given == nil {

@@ -217,10 +217,10 @@ class Source:
 
 
 class Analysis:
-    """Finds the effects of statements, and caches those of functions.
+    """Finds the effects of statements. It reads each function only once.
 
     Attributes:
-        variables: those of the script and of its running functions.
+        variables: the script's globals, and its running functions' locals.
     """
 
     def __init__(
@@ -343,7 +343,7 @@ class _Reader:
         self._analysis = analysis
         self._depth = depth
         self._is_in_library = not analysis.is_own(scope.module)
-        self._reach = Reach.CERTAIN  # that of the current node
+        self._reach = Reach.CERTAIN  # for the node being read
 
     def read(self, top: ast.AST, reach: Reach) -> None:
         pending = [(top, reach)]
