@@ -79,9 +79,7 @@ func (d *Dir) noteProgramInHome(out *tasks.Outcome, t *tasks.Task, s *process.Sp
 	for _, name := range names {
 		path := findProgram(name, s.Env)
 		if home != "" && filename.WithinOnHost(path, home) && !d.contains(t, path) {
-			cause := out.Cause.OrZero()
-			cause.ProgramInHome = filepath.Base(name)
-			out.Cause = &cause
+			editCause(out).ProgramInHome = filepath.Base(name)
 			return
 		}
 	}

@@ -51,9 +51,7 @@ func isEntryOf(name string) func(entry string) bool {
 // NoteMissingVariables records in out which of the submitter's variables the task didn't get.
 func (d *Dir) NoteMissingVariables(out *tasks.Outcome) {
 	if d.missingVariables != "" {
-		cause := out.Cause.OrZero()
-		cause.MissingVariables = d.missingVariables
-		out.Cause = &cause
+		editCause(out).MissingVariables = d.missingVariables
 	}
 }
 

@@ -36,3 +36,9 @@ func notingFailure(ctx context.Context, do func() tasks.Outcome) func() tasks.Ou
 		return out
 	}
 }
+
+// editCause replaces the outcome's Cause with a copy, which it returns for the caller to change.
+func editCause(out *tasks.Outcome) *tasks.Cause {
+	out.Cause = new(out.Cause.OrZero())
+	return out.Cause
+}

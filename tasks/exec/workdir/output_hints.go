@@ -46,13 +46,9 @@ func (d *Dir) runAndFindMissing(ctx context.Context, a *tasks.Attempt, s *proces
 // noteDiscarded sets the outcome's Cause.DiscardedFile to name, unless name is empty or the field
 // is already set.
 func noteDiscarded(out *tasks.Outcome, t *tasks.Task, name string) {
-	if name == "" || out.Cause.OrZero().DiscardedFile != "" {
-		return
+	if name != "" && out.Cause.OrZero().DiscardedFile == "" {
+		editCause(out).DiscardedFile = mask.Text(name, t.SecretEnv)
 	}
-
-	cause := out.Cause.OrZero()
-	cause.DiscardedFile = mask.Text(name, t.SecretEnv)
-	out.Cause = &cause
 }
 
 // noteTraces reports a file that the task wrote but that won't be returned. It picks one from

@@ -31,9 +31,7 @@ func (d *Dir) runWithOutputs(ctx context.Context, a *tasks.Attempt, s *process.S
 
 	hasFailedItself := out.Code == tasks.Exit || out.Code == tasks.Failed
 	if hasFailedItself && missing != "" {
-		cause := out.Cause.OrZero()
-		cause.MissingOutputDir = missing
-		out.Cause = &cause
+		editCause(&out).MissingOutputDir = missing
 	}
 	return out
 }

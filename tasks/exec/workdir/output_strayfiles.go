@@ -72,13 +72,9 @@ func (d *Dir) runAndFindStrays(t *tasks.Task, s *process.Spec, run func() tasks.
 
 // noteStray sets the outcome's Cause.StrayFile to name, unless name is empty.
 func noteStray(out *tasks.Outcome, t *tasks.Task, name string) {
-	if name == "" {
-		return
+	if name != "" {
+		editCause(out).StrayFile = mask.Text(name, t.SecretEnv)
 	}
-
-	cause := out.Cause.OrZero()
-	cause.StrayFile = mask.Text(name, t.SecretEnv)
-	out.Cause = &cause
 }
 
 func (d *Dir) watchStrays(t *tasks.Task, s *process.Spec) *strayWatch {

@@ -39,9 +39,7 @@ func (d *Dir) runAndFindUnfinished(t *tasks.Task, s *process.Spec, run func() ta
 
 	out := run()
 	if out.Code == tasks.OK && len(unfinished) > 0 {
-		cause := out.Cause.OrZero()
-		cause.UnfinishedFile = mask.Text(slices.Min(unfinished), t.SecretEnv)
-		out.Cause = &cause
+		editCause(&out).UnfinishedFile = mask.Text(slices.Min(unfinished), t.SecretEnv)
 	}
 	return out
 }

@@ -87,9 +87,7 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 	}
 
 	if lack != nil {
-		cause := out.Cause.OrZero()
-		unmounted.explain(&cause, t, lack)
-		out.Cause = &cause
+		unmounted.explain(editCause(&out), t, lack)
 	}
 	return out
 }
