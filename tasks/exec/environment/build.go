@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/fitness"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/mask"
@@ -150,7 +151,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		if err := os.Rename(e.task(), e.files()); err != nil {
 			return fmt.Errorf("directory of the setup: %w", err)
 		}
-		defer workdir.RemoveAll(e.files()) // if this fails, so does keepFiles
+		defer taskfs.RemoveAll(e.files()) // if this fails, so does keepFiles
 	}
 
 	img, release := b.recipe.image.forSetup(&b.attempt)

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -68,7 +69,7 @@ func New(cfg Config) *Cache {
 		Main:      filesName,
 		Budget:    cfg.Budget,
 		NoSync:    cfg.Temporary,
-		RemoveAll: workdir.RemoveAll,
+		RemoveAll: taskfs.RemoveAll,
 		Logger:    cfg.Logger,
 	})
 	return &Cache{cfg: cfg, dirs: dirs}

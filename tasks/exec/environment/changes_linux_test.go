@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -85,7 +86,7 @@ func dirInMemory(t *testing.T) string {
 	if err != nil {
 		t.Skip(err)
 	}
-	t.Cleanup(func() { workdir.RemoveAll(dir) })
+	t.Cleanup(func() { taskfs.RemoveAll(dir) })
 	return dir
 }
 

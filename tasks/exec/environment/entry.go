@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
@@ -41,5 +41,5 @@ func (e *entry) release(out tasks.Outcome, remains *kept.Remains) {
 // clearTask removes the copy that an earlier attempt leaves behind if it is killed along with its
 // agent.
 func (e *entry) clearTask() error {
-	return errors.Join(workdir.RemoveAll(e.task()), workdir.RemoveAll(e.task()+".out"))
+	return errors.Join(taskfs.RemoveAll(e.task()), taskfs.RemoveAll(e.task()+".out"))
 }

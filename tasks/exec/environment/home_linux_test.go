@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -73,7 +74,7 @@ func newProjectWorker(t *testing.T, kind workerKind) *projectWorker {
 	w.start()
 	t.Cleanup(func() {
 		w.stop()
-		workdir.RemoveAll(w.state)
+		taskfs.RemoveAll(w.state)
 	})
 	return w
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -85,7 +85,7 @@ func New(cfg Config) *Cache {
 		Main:      rootName,
 		Budget:    cfg.Budget,
 		NoSync:    cfg.Temporary,
-		RemoveAll: workdir.RemoveAll,
+		RemoveAll: taskfs.RemoveAll,
 		Logger:    cfg.Logger,
 	})
 

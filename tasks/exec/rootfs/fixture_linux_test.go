@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
-	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
 func TestMain(m *testing.M) {
@@ -142,7 +142,7 @@ func wantLayers(t *testing.T, c *Cache, want int) {
 // overlayWork returns a work directory for an overlay, which leaves a directory of mode 000 there.
 func overlayWork(t *testing.T) string {
 	dir := t.TempDir()
-	t.Cleanup(func() { workdir.RemoveAll(dir) })
+	t.Cleanup(func() { taskfs.RemoveAll(dir) })
 	return dir
 }
 

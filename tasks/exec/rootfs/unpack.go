@@ -16,6 +16,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/tasks/exec/fitness"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 )
@@ -66,7 +67,7 @@ func (u *unpacking) unpack(ctx context.Context, b *dircache.Build) error {
 	if err != nil {
 		return fmt.Errorf("%s %w", u.name, err)
 	}
-	if err := workdir.RemoveAll(o.Work); err != nil {
+	if err := taskfs.RemoveAll(o.Work); err != nil {
 		return err
 	}
 

@@ -50,7 +50,7 @@ type Overlay struct {
 	Upper string
 	// Work is a scratch directory for the kernel. It must be on the same file system as Upper, but
 	// not inside it, and is created if missing. The kernel leaves a directory with mode 000 in it,
-	// which workdir.RemoveAll can remove.
+	// which taskfs.RemoveAll can remove.
 	Work string
 }
 
@@ -72,7 +72,7 @@ type Image struct {
 	Upper string
 	// Scratch is a directory for this Box alone, which contains the program's /tmp. It must be on
 	// the same file system as Upper, but not inside it, and is created if missing. The caller
-	// removes it with workdir.RemoveAll.
+	// removes it with taskfs.RemoveAll.
 	Scratch string
 	// Caches, if set, is a directory that is mounted writable at CachesDir.
 	Caches string

@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
-	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -152,7 +152,7 @@ func newPlace(t *testing.T) place {
 
 	dir, err := os.MkdirTemp("", "a,b:c")
 	must(t, err)
-	t.Cleanup(func() { must(t, workdir.RemoveAll(dir)) })
+	t.Cleanup(func() { must(t, taskfs.RemoveAll(dir)) })
 	must(t, os.Chmod(dir, 0o755))
 
 	p := place{t, dir}

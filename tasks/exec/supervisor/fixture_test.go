@@ -28,6 +28,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -189,7 +190,7 @@ func start(t *testing.T, root string, change func(*exec.Cmd)) *fixture {
 		for _, pid := range f.tasks() {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
-		workdir.RemoveAll(root) // t.TempDir cannot remove the read-only directories of the task, and reports what is left
+		taskfs.RemoveAll(root) // t.TempDir cannot remove the read-only directories of the task, and reports what is left
 	})
 	if line, err := f.out.ReadString('\n'); line != "ready\n" {
 		t.Fatalf("the agent printed %q, %v", line, err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
@@ -99,7 +100,7 @@ func Main() int {
 	o.Brood.Groups.Close()                                // NFS and libfuse don't remove open files; harmless if it is nil
 	workdir.RemoveRoot(context.Background(), o.Brood.Dir) // if this fails, the next start tries again
 	if o.Remove != "" {
-		workdir.RemoveAll(o.Remove)
+		taskfs.RemoveAll(o.Remove)
 	}
 	return 0
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/fsutil"
@@ -130,7 +131,7 @@ func (s *Supervisor) removeDead(dead []os.DirEntry) {
 // killDead kills the processes that dead agents have left, and returns the directories of these
 // agents.
 func (s *Supervisor) killDead() (dead []os.DirEntry, err error) {
-	if err := workdir.MakeRoot(s.cfg.Root); err != nil {
+	if err := taskfs.MakeRoot(s.cfg.Root); err != nil {
 		return nil, err
 	}
 	if dead, err = os.ReadDir(s.cfg.Root); err != nil {
@@ -153,7 +154,7 @@ func (s *Supervisor) makeDir() (err error) {
 	if s.dir, err = os.MkdirTemp(s.cfg.Root, "agent-"); err != nil {
 		return err
 	}
-	if err := workdir.MakeRoot(s.dir); err != nil {
+	if err := taskfs.MakeRoot(s.dir); err != nil {
 		return err
 	}
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -120,7 +121,7 @@ func (c *carrier) close() {
 	}
 
 	if e.parent != nil {
-		new(remover).remove(e.parent, ".", e.name, 0) // anything left is removed when the agent next starts
+		taskfs.RemoveIn(e.parent, e.name) // anything left is removed when the agent next starts
 		e.parent.Close()
 	}
 }

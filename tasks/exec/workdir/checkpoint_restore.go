@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 )
@@ -98,5 +99,5 @@ func (c checkpointFiles) remove(name string) error {
 	}
 	defer parent.Close()
 
-	return new(remover).remove(parent, ".", path.Base(name), 0)
+	return taskfs.RemoveIn(parent, path.Base(name))
 }

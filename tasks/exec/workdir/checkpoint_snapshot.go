@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
@@ -297,7 +298,7 @@ func (c checkpointFiles) open(name string) (*os.File, scannedFile, error) {
 	case err != nil:
 	case !state.Mode.IsRegular():
 		err = &beingWrittenError{name}
-	case !ownedBy(state.info, c.user):
+	case !taskfs.OwnedBy(state.info, c.user):
 		err = fmt.Errorf("%.200q belongs to another user", name)
 	default:
 		return f, state, nil

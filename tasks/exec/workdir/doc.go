@@ -74,5 +74,4 @@
 //	spares      directories that attempts use in turn
 //	home        the caches in HOME that outlast the tasks of a project
 //	env         variables, HOME and TMPDIR
-//	user        the permissions and the files of the task's user
 package workdir

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
@@ -85,7 +86,7 @@ func (s *Shortcut) open() error {
 		s.dir = nil
 	}
 
-	RemoveAll(s.path) // if this fails, so does Mkdir
+	taskfs.RemoveAll(s.path) // if this fails, so does Mkdir
 	if err := os.Mkdir(s.path, 0o700); err != nil {
 		return err
 	}

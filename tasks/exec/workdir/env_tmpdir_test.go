@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
@@ -98,7 +99,7 @@ func TestRemovedShortcutIsReplaced(t *testing.T) {
 		if err := os.WriteFile(theirs+"/1", nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := workdir.RemoveAll(dir); err != nil {
+		if err := taskfs.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}
 		if err := change(); err != nil {

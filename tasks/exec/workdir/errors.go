@@ -2,28 +2,14 @@ package workdir
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/errno"
-	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // internal returns an error whose cause is this machine, not the task. what names the failed step.
-func internal(what string, err error) error {
-	text := fmt.Sprintf("%s: %v", what, err)
-	if errno.DiskFull(err) {
-		text = what + ": the disk with the work directories is full"
-	}
-	if errors.Is(err, fs.ErrPermission) && os.Geteuid() > 0 {
-		text += "; hint: this worker isn't root, so make all files readable by their owner with: chmod -R u+rX"
-	}
-	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
-}
+func internal(what string, err error) error { return taskfs.Failure(what, err) }
 
 // notingFailure wraps do so that, if the program fails, free disk space is measured while its files
 // still exist.

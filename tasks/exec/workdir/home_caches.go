@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -70,7 +71,7 @@ func NewHomeCaches(dir, projectDirs string, b *budget.Budget, logger *slog.Logge
 		Budget:    b,
 		Mutable:   true,
 		NoSync:    true,
-		RemoveAll: RemoveAll,
+		RemoveAll: taskfs.RemoveAll,
 		Logger:    logger,
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -189,7 +190,7 @@ func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error
 		return nil, err
 	}
 
-	giveToUser(l.user, l.files, ".")
+	taskfs.GiveToUser(l.user, l.files, ".")
 	return l, nil
 }
 
@@ -200,7 +201,7 @@ func (l *homeLinks) linkPlace(place cachePlace) bool {
 	}
 
 	target, isLaidOut := l.laidOut[place.inHome]
-	if !place.isLock && mkdirAllForUser(l.user, l.files, place.name) != nil {
+	if !place.isLock && taskfs.MkdirAllForUser(l.user, l.files, place.name) != nil {
 		if isLaidOut {
 			l.home.Remove(place.inHome) // tools fail on a dangling link
 		}
@@ -218,13 +219,13 @@ func (l *homeLinks) linkPlace(place cachePlace) bool {
 
 	err := l.link(place.inHome, place.name)
 	if errors.Is(err, fs.ErrExist) && place.isCommon {
-		l.mixed = append(l.mixed, mixedPlace{place, namesIn(l.home, place.inHome)})
+		l.mixed = append(l.mixed, mixedPlace{place, taskfs.NamesIn(l.home, place.inHome)})
 	}
 	return err == nil
 }
 
 func (l *homeLinks) link(inHome, name string) error {
-	if err := mkdirAllForUser(l.user, l.home, path.Dir(inHome)); err != nil {
+	if err := taskfs.MkdirAllForUser(l.user, l.home, path.Dir(inHome)); err != nil {
 		return err
 	}
 
@@ -233,7 +234,7 @@ func (l *homeLinks) link(inHome, name string) error {
 		return err
 	}
 	l.targets[target] = true
-	return giveToUser(l.user, l.home, inHome)
+	return taskfs.GiveToUser(l.user, l.home, inHome)
 }
 
 // linkMixed links each persistent cache into its mixed place, unless that name is already taken.
@@ -243,7 +244,7 @@ func (l *homeLinks) linkMixed() {
 	}
 
 	for _, place := range l.mixed {
-		for _, name := range namesIn(l.files, place.name) {
+		for _, name := range taskfs.NamesIn(l.files, place.name) {
 			l.link(path.Join(place.inHome, name), path.Join(place.name, name))
 		}
 	}
@@ -257,30 +258,14 @@ func (l *homeLinks) keepNew() {
 	}
 
 	for _, place := range l.mixed {
-		for _, name := range namesIn(l.home, place.inHome) {
+		for _, name := range taskfs.NamesIn(l.home, place.inHome) {
 			info, err := l.home.Lstat(path.Join(place.inHome, name))
 			isNew := err == nil && info.Mode().Type() != fs.ModeSymlink && !slices.Contains(place.ofSetup, name)
 			if isNew {
-				l.moveToCaches(place.cachePlace, name) // fails if another task was first
+				taskfs.Move(l.home, place.inHome, l.files, place.name, name) // fails if another task was first
 			}
 		}
 	}
-}
-
-func (l *homeLinks) moveToCaches(place cachePlace, name string) error {
-	from, err := l.home.Open(place.inHome + "/.")
-	if err != nil {
-		return err
-	}
-	defer from.Close()
-
-	to, err := l.files.Open(place.name + "/.")
-	if err != nil {
-		return err
-	}
-	defer to.Close()
-
-	return moveBetween(from, to, name)
 }
 
 // close saves the task's new caches and closes the directories. Call it when the task's programs
@@ -293,43 +278,4 @@ func (l *homeLinks) close() {
 	l.keepNew()
 	l.home.Close()
 	l.files.Close()
-}
-
-// mkdirAllForUser makes a directory and those above it, for the task's user.
-func mkdirAllForUser(u *process.User, root *os.Root, dir string) error {
-	if dir == "." {
-		return nil
-	}
-	if err := mkdirAllForUser(u, root, path.Dir(dir)); err != nil {
-		return err
-	}
-
-	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	if info, err := root.Lstat(dir); err == nil && info.IsDir() && info.Mode()&0o700 != 0o700 { // an earlier task removed its permissions
-		root.Chmod(dir, info.Mode()|0o700) // if this fails, the tool that uses it will
-	}
-	return giveToUser(u, root, dir)
-}
-
-// giveToUser makes the task's user the owner of a file or link. u may be nil.
-func giveToUser(u *process.User, root *os.Root, name string) error {
-	if u == nil {
-		return nil
-	}
-	return root.Lchown(name, int(u.UID), int(u.GID))
-}
-
-// namesIn returns the sorted names in a directory, up to maxListedEntries. It returns none after an error.
-func namesIn(root *os.Root, dir string) []string {
-	f, err := root.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-
-	names, _ := f.Readdirnames(maxListedEntries)
-	slices.Sort(names)
-	return names
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
 // sharedLabel describes the shared entry in the output of "scagent cache".
@@ -86,7 +87,7 @@ func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	}
 	defer shared.Close()
 
-	giveToUser(u, shared, ".")
+	taskfs.GiveToUser(u, shared, ".")
 	adoptWholeNpmCache(shared)
 	for _, c := range missing {
 		c.link(project, shared, path.Join(shown, c.name()), u)
@@ -136,7 +137,7 @@ func (c sharedCache) isBroughtBy(dir string) bool {
 // If the shared cache is still empty, that directory becomes the shared cache. Otherwise the project
 // goes on using its own directory, so no downloads are lost either way.
 func (c sharedCache) link(project, shared *os.Root, target string, u *process.User) error {
-	if err := mkdirAllForUser(u, project, path.Dir(c.inProject)); err != nil {
+	if err := taskfs.MkdirAllForUser(u, project, path.Dir(c.inProject)); err != nil {
 		return err
 	}
 
@@ -160,7 +161,7 @@ func (c sharedCache) link(project, shared *os.Root, target string, u *process.Us
 	}
 
 	if !c.isLock {
-		if err := mkdirAllForUser(u, shared, c.name()); err != nil {
+		if err := taskfs.MkdirAllForUser(u, shared, c.name()); err != nil {
 			return err
 		}
 	}
@@ -171,7 +172,7 @@ func (c sharedCache) link(project, shared *os.Root, target string, u *process.Us
 	if err := project.Symlink(target, c.inProject); err != nil {
 		return err
 	}
-	return giveToUser(u, project, c.inProject)
+	return taskfs.GiveToUser(u, project, c.inProject)
 }
 
 // adopt moves the project's own directory to the shared entry, or removes it if it is empty.
@@ -181,19 +182,7 @@ func (c sharedCache) adopt(project, shared *os.Root) error {
 		return nil
 	}
 
-	from, err := project.Open(path.Dir(c.inProject) + "/.")
-	if err != nil {
-		return err
-	}
-	defer from.Close()
-
-	to, err := shared.Open(".")
-	if err != nil {
-		return err
-	}
-	defer to.Close()
-
-	return moveBetween(from, to, c.name()) // rename replaces only an empty directory
+	return taskfs.Move(project, path.Dir(c.inProject), shared, ".", c.name()) // rename replaces only an empty directory
 }
 
 // unlinkShared decrements the project's count of holders, and removes its links to the shared

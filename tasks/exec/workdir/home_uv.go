@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -49,7 +50,7 @@ func (l *homeLinks) configureUV(t *tasks.Task, env []string) error {
 		return nil
 	}
 
-	if err := mkdirAllForUser(l.user, l.home, path.Dir(uvConfig)); err != nil {
+	if err := taskfs.MkdirAllForUser(l.user, l.home, path.Dir(uvConfig)); err != nil {
 		return err
 	}
 	f, err := l.home.OpenFile(uvConfig, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // a setup's file stays
@@ -61,7 +62,7 @@ func (l *homeLinks) configureUV(t *tasks.Task, env []string) error {
 	if _, err := fmt.Fprintf(f, "cache-dir = %s\n", quoted); err != nil {
 		return err
 	}
-	return giveToUser(l.user, l.home, uvConfig)
+	return taskfs.GiveToUser(l.user, l.home, uvConfig)
 }
 
 func (l *homeLinks) setupHasUVCache() bool {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/uvlock"
 )
 
@@ -56,8 +57,8 @@ func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
 	}
 	defer tmp.Close()
 
-	giveToUser(d.cfg.User, shared, ".")
-	if err := mkdirAllForUser(d.cfg.User, shared, uvLocks); err != nil {
+	taskfs.GiveToUser(d.cfg.User, shared, ".")
+	if err := taskfs.MkdirAllForUser(d.cfg.User, shared, uvLocks); err != nil {
 		return
 	}
 
@@ -70,10 +71,10 @@ func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
 			if f, err := shared.OpenFile(lock, os.O_CREATE|os.O_EXCL, 0o644); err == nil {
 				f.Close()
 			}
-			giveToUser(d.cfg.User, shared, lock)
+			taskfs.GiveToUser(d.cfg.User, shared, lock)
 
 			tmp.Symlink(path.Join(held.sharedShown(t), lock), name)
-			giveToUser(d.cfg.User, tmp, name)
+			taskfs.GiveToUser(d.cfg.User, tmp, name)
 		}
 	}
 }

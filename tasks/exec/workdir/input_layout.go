@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -22,7 +23,7 @@ import (
 
 // NewLayouts returns the value of Config.Layouts for a root.
 func NewLayouts(root string, u *process.User, b *budget.Budget) *laidout.Cache {
-	return laidout.New(laidout.Config{Dir: filepath.Join(root, "laid-out"), User: u, Budget: b, Remove: removeBelow})
+	return laidout.New(laidout.Config{Dir: filepath.Join(root, "laid-out"), User: u, Budget: b, Remove: taskfs.RemoveBelow})
 }
 
 // layout connects an attempt to its cached work directory from package laidout. A nil *layout is

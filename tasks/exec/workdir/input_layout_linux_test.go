@@ -19,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -45,13 +46,13 @@ func newLayoutHost(t testing.TB, disk string, u *process.User) *layoutHost {
 	if err != nil {
 		t.Skip(err)
 	}
-	t.Cleanup(func() { workdir.RemoveAll(top) })
+	t.Cleanup(func() { taskfs.RemoveAll(top) })
 
 	h := &layoutHost{t: t, perList: 8, project: top + "/project", budget: budget.New(budget.Config{Dir: top, Bytes: 1 << 30})}
 	h.cfg = &workdir.Config{Root: top + "/work", User: u}
 	h.cfg.Layouts = workdir.NewLayouts(h.cfg.Root, u, h.budget)
 	t.Cleanup(h.cfg.Layouts.Close)
-	h.must(workdir.MakeRoot(h.cfg.Root))
+	h.must(taskfs.MakeRoot(h.cfg.Root))
 
 	h.fallbacks = fallback.New(slog.New(slog.DiscardHandler))
 	h.cfg.Layouts.SetFallbacks(h.fallbacks)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -328,7 +329,7 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int, keep func(path string
 		return err
 	case !st.Mode().IsRegular():
 		return errChanged
-	case !ownedBy(st, c.dir.user):
+	case !taskfs.OwnedBy(st, c.dir.user):
 		return errOtherUser
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
@@ -19,7 +20,7 @@ import (
 // time. A cached directory is compared in full instead (noteTraces).
 const (
 	maxListedDirs    = 32
-	maxListedEntries = 1024
+	maxListedEntries = taskfs.MaxListedEntries
 )
 
 // listing records the entries in the top levels of a directory tree, by name.

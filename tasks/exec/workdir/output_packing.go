@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -136,7 +137,7 @@ func (p *treePacker) addFile(e *filetree.Entry, i int) error {
 		return err
 	case !st.Mode().IsRegular():
 		return errChanged
-	case !ownedBy(st, p.dir.user):
+	case !taskfs.OwnedBy(st, p.dir.user):
 		p.lose("skipped output %q: it belongs to another user", tasks.Shorten(e.Name, 80))
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/syntax/shell"
@@ -92,7 +93,7 @@ func (d *Dir) watchStrays(t *tasks.Task, s *process.Spec) *strayWatch {
 			w.named[i].before, _ = host.Lstat(inTop(w.named[i].path))
 		}
 		if w.hasView {
-			w.beside = namesIn(host, inTop(w.parent()))
+			w.beside = taskfs.NamesIn(host, inTop(w.parent()))
 		}
 	})
 	return w
@@ -227,7 +228,7 @@ func (w *strayWatch) findBeside(view *os.Root) string {
 		return ""
 	}
 
-	for _, name := range namesIn(view, inTop(w.parent())) {
+	for _, name := range taskfs.NamesIn(view, inTop(w.parent())) {
 		at := path.Join(w.parent(), name)
 		if slices.Contains(w.beside, name) || !w.mayBeStray(at) {
 			continue
@@ -294,7 +295,7 @@ func (w *strayWatch) isWritten(info fs.FileInfo) bool {
 	if u := w.dir.cfg.User; u != nil {
 		uid = int(u.UID)
 	}
-	return ownedBy(info, &uid) && !changes.StampOf(info).LastChange().Before(w.began)
+	return taskfs.OwnedBy(info, &uid) && !changes.StampOf(info).LastChange().Before(w.began)
 }
 
 // isOfImage reports whether a file is unchanged from the image. Such a file can look newly written

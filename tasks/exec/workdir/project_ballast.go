@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
 // ballastBytes is enough for the list of a task's changes, whose files are then moved rather than copied.
@@ -21,7 +23,7 @@ func (b *ballast) fill(root string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if b.file != nil || MakeRoot(root) != nil {
+	if b.file != nil || taskfs.MakeRoot(root) != nil {
 		return
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
@@ -42,6 +43,11 @@ type cacheDir struct {
 func (c cacheDir) files() string { return dircache.Kept(c.hold.Dir()) }
 
 func (c cacheDir) mark() string { return path.Join(marksName, c.key) }
+
+// move moves the directory from one root to the same place in another, whose parent must exist.
+func (c cacheDir) move(from, to *os.Root) error {
+	return taskfs.Move(from, path.Dir(c.name), to, path.Dir(c.name), path.Base(c.name))
+}
 
 type cacheDirsKey struct{}
 
@@ -120,7 +126,7 @@ func (h *heldCaches) tieToTimes(dir cacheDir) error {
 		return nil
 	}
 
-	if err := RemoveAll(filepath.Join(dir.files(), dir.name)); err != nil {
+	if err := taskfs.RemoveAll(filepath.Join(dir.files(), dir.name)); err != nil {
 		return err
 	}
 	return files.MkdirAll(dir.mark(), 0o700)
@@ -261,14 +267,14 @@ func (d *Dir) bringIn(dir cacheDir) error {
 	if _, err = stored.Lstat(dir.name); errors.Is(err, fs.ErrNotExist) {
 		if err = stored.MkdirAll(dir.name, filetree.ParentMode); err == nil {
 			stored.Chtimes(dir.name, time.Time{}, time.Unix(1, 0)) // or make would take it for up to date
-			err = giveToUser(d.cfg.User, stored, dir.name)
+			err = taskfs.GiveToUser(d.cfg.User, stored, dir.name)
 		}
 	}
 	if err == nil {
 		err = process.AsUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, path.Dir(dir.name)) })
 	}
 	if err == nil {
-		err = moveEntry(stored, d.root, dir.name)
+		err = dir.move(stored, d.root)
 	}
 
 	if err != nil {
@@ -288,7 +294,7 @@ func (d *Dir) putAway(dirs []cacheDir) {
 
 		if stored, err := os.OpenRoot(dir.files()); err == nil {
 			if info.IsDir() {
-				moveEntry(d.root, stored, dir.name)
+				dir.move(d.root, stored)
 			}
 			stored.Close()
 		}
@@ -323,21 +329,4 @@ func (d *Dir) copyMatches(ctx context.Context, dirs []cacheDir, patterns []strin
 		}
 	}
 	return nil
-}
-
-// moveEntry moves the entry name from one root to the same place in another, whose parent must exist.
-func moveEntry(from, to *os.Root, name string) error {
-	source, err := from.Open(path.Dir(name) + "/.")
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-
-	target, err := to.Open(path.Dir(name) + "/.")
-	if err != nil {
-		return err
-	}
-	defer target.Close()
-
-	return moveBetween(source, target, path.Base(name))
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
 // pathHolders records which attempts hold a worker's stable paths, the fixed directories at which
@@ -164,7 +165,7 @@ func (h *pathHolders) addBlockers(name pathKey, n int) {
 func (h *pathHolders) updatePlaceholderLocked(name pathKey) {
 	switch {
 	case h.blockers[name] > 0:
-		MakeRoot(name.root)
+		taskfs.MakeRoot(name.root)
 		os.WriteFile(name.dir, nil, 0o600)
 	case isPlaceholder(name.dir):
 		os.Remove(name.dir)

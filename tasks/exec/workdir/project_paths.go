@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
@@ -129,7 +130,7 @@ func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
 	}
 
 	try := func() *sandbox.Unavailable {
-		MakeRoot(ps.root) // the probe reports any error
+		taskfs.MakeRoot(ps.root) // the probe reports any error
 
 		release := holdMountPoints(ps.user, p.Paths())
 		defer release()

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
@@ -179,7 +180,7 @@ func endStablePath(remains *kept.Remains, held pathKey, out *tasks.Outcome) {
 	isReleased := false
 
 	cleanUp(remains, func() error {
-		err := RemoveAll(held.dir)
+		err := taskfs.RemoveAll(held.dir)
 
 		mu.Lock()
 		defer mu.Unlock()
@@ -221,13 +222,13 @@ func makeStablePath(root, dir string) (_ string, err error) {
 		}
 	}()
 
-	if err := MakeRoot(root); err != nil {
+	if err := taskfs.MakeRoot(root); err != nil {
 		return "", err
 	}
 
 	err = os.Mkdir(dir, 0o700)
 	if errors.Is(err, fs.ErrExist) && !isOfOtherRoot(dir, root) { // a tool recreated it by following a stored path
-		RemoveAll(dir) // if this fails, so does Mkdir
+		taskfs.RemoveAll(dir) // if this fails, so does Mkdir
 		err = os.Mkdir(dir, 0o700)
 	}
 	if err != nil {
@@ -235,7 +236,7 @@ func makeStablePath(root, dir string) (_ string, err error) {
 	}
 
 	if err := markStablePath(dir, root); err != nil {
-		return "", errors.Join(err, RemoveAll(dir))
+		return "", errors.Join(err, taskfs.RemoveAll(dir))
 	}
 	return dir, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
@@ -232,7 +233,7 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 	if err != nil {
 		return Collected{}, err
 	}
-	defer RemoveAll(copies.path) // anything left is removed along with the root
+	defer taskfs.RemoveAll(copies.path) // anything left is removed along with the root
 	defer copies.Close()
 
 	if err := r.copyOutputs(ctx, a.Task, copies); err != nil {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
 // restTime is how old a spare directory must be before it is lent. Some file systems store times in
@@ -155,5 +156,5 @@ func (sp *spare) giveBack() error {
 
 	sp.of.addIdle(nil)
 	os.Remove(sp.dir.link) // fails if the directory has no link
-	return RemoveAll(sp.dir.path)
+	return taskfs.RemoveAll(sp.dir.path)
 }

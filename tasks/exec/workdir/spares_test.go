@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -28,7 +29,7 @@ type lender struct {
 
 func newLender(t *testing.T, u *process.User) *lender {
 	root := filepath.Join(t.TempDir(), "root")
-	if err := workdir.MakeRoot(root); err != nil {
+	if err := taskfs.MakeRoot(root); err != nil {
 		t.Fatal(err)
 	}
 	return &lender{t, workdir.Config{Root: root, User: u, Spares: workdir.NewSpares(root, u)}}

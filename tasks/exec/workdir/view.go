@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -250,7 +251,7 @@ func (d *Dir) removeView() error {
 
 	var err error
 	if v := d.view; v.Path != "" && !v.Keep {
-		err = RemoveAll(v.Path)
+		err = taskfs.RemoveAll(v.Path)
 	}
 	return errors.Join(err, d.view.scratch.Remove())
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -159,7 +160,7 @@ func (c *underlay) copyDir(from, to *os.Root, name string, all bool) error {
 	}
 	defer source.Close()
 
-	target := openDir(to, base)
+	target := taskfs.OpenDir(to, base)
 	if target == nil {
 		return &fs.PathError{Op: "open", Path: name, Err: errChanged}
 	}
@@ -240,7 +241,7 @@ func (c *underlay) mayCopy(st fs.FileInfo) bool {
 	}
 
 	uid := int(c.user.UID)
-	return st.Mode().IsRegular() && ownedBy(st, &uid)
+	return st.Mode().IsRegular() && taskfs.OwnedBy(st, &uid)
 }
 
 func (c *underlay) write(to *os.Root, name string, source *os.File, mode fs.FileMode) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
 const tmpName = ".tmp"
@@ -65,7 +66,7 @@ func create(root string, a *tasks.Attempt, l *layout) (*Dir, error) {
 	err = d.make()
 
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = MakeRoot(root); err == nil {
+		if err = taskfs.MakeRoot(root); err == nil {
 			err = d.make()
 		}
 	}
@@ -93,18 +94,6 @@ func (d *Dir) make() error {
 		os.Remove(d.path)
 	}
 	return err
-}
-
-// MakeRoot makes a directory for work directories. If the directory exists, MakeRoot
-// only sets its mode.
-func MakeRoot(root string) error {
-	if err := os.MkdirAll(filepath.Dir(root), 0o755); err != nil {
-		return err
-	}
-	if err := os.Mkdir(root, 0o711); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return os.Chmod(root, 0o711)
 }
 
 // Path returns the absolute path of the directory.

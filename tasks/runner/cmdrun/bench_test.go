@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/cmdrun"
 )
@@ -46,7 +47,7 @@ func BenchmarkTrue(b *testing.B) {
 			if err := os.Chmod(filepath.Dir(filepath.Dir(root)), 0o711); err != nil {
 				b.Fatal(err)
 			}
-			if err := workdir.MakeRoot(root); err != nil {
+			if err := taskfs.MakeRoot(root); err != nil {
 				b.Fatal(err)
 			}
 			cfg := workdir.Config{Root: root, User: c.user, Spares: workdir.NewSpares(root, c.user)}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -22,7 +22,7 @@ func newMirrors(cfg *Config) *dircache.Cache {
 		Kind:      budget.Mirror,
 		Budget:    cfg.Budget,
 		NoSync:    true, // git syncs its packs, and each task with a branch changes the mirror
-		RemoveAll: workdir.RemoveAll,
+		RemoveAll: taskfs.RemoveAll,
 	})
 }
 
@@ -33,7 +33,7 @@ func (r *Runner) Clear() {
 	for _, e := range entries {
 		name := e.Name()
 		if name == "own" || strings.HasPrefix(name, "uid-") || strings.HasSuffix(name, ".lock") {
-			workdir.RemoveAll(filepath.Join(r.cfg.MirrorRoot, name)) // if this fails, the next agent tries again
+			taskfs.RemoveAll(filepath.Join(r.cfg.MirrorRoot, name)) // if this fails, the next agent tries again
 		}
 	}
 

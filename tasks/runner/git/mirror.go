@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
@@ -50,7 +50,7 @@ func (r *Runner) gitHome() string { return filepath.Join(r.cfg.MirrorRoot, "home
 
 // makeDirs makes the directories above the mirrors, and the configuration of git.
 func (r *Runner) makeDirs() error {
-	if err := workdir.MakeRoot(r.cfg.MirrorRoot); err != nil {
+	if err := taskfs.MakeRoot(r.cfg.MirrorRoot); err != nil {
 		return err
 	}
 

@@ -1,4 +1,4 @@
-package workdir
+package taskfs
 
 import (
 	"fmt"
@@ -27,24 +27,5 @@ func TestRemoveEndsWithOpenFileOnFUSE(t *testing.T) {
 	}
 	if err := RemoveAll(dir); err == nil {
 		t.Error("RemoveAll = nil, but the directory is there still")
-	}
-}
-
-func TestRemoveReportsWhatItLeavesElsewhere(t *testing.T) {
-	defer func(was func(*os.Root, string) error) { unlink = was }(unlink)
-	unlink = func(*os.Root, string) error { return os.ErrInvalid }
-
-	empty, outside := t.TempDir(), filepath.Join(t.TempDir(), "outside")
-	if err := os.WriteFile(outside, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	d := &Dir{path: empty, base: empty}
-	if err := d.Elsewhere(outside); err != nil {
-		t.Fatal(err)
-	}
-
-	if err := d.Remove(); err == nil {
-		t.Errorf("Remove returned no error, although %s remains", outside)
 	}
 }

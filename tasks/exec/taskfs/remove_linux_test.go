@@ -1,4 +1,4 @@
-package workdir_test
+package taskfs
 
 import (
 	"os"
@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 // A task can nest directories deeper than the agent can have files open.
@@ -23,12 +21,12 @@ func TestRemoveDeepTree(t *testing.T) {
 	}
 	defer unix.Setrlimit(unix.RLIMIT_NOFILE, &was)
 
-	d := mustCreate(t, attempt(&tasks.Task{}, nil))
-	deep := filepath.Join(d.Path(), strings.Repeat("a/", 3*files))
+	top := filepath.Join(t.TempDir(), "top")
+	deep := filepath.Join(top, strings.Repeat("a/", 3*files))
 	if err := os.MkdirAll(deep, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for dir := deep; dir != d.Path(); dir = filepath.Dir(dir) {
+	for dir := deep; dir != top; dir = filepath.Dir(dir) {
 		for _, name := range []string{"f", "d/g"} {
 			path := filepath.Join(dir, name)
 			if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -44,10 +42,10 @@ func TestRemoveDeepTree(t *testing.T) {
 			}
 		}
 	}
-	if err := d.Remove(); err != nil {
+	if err := RemoveAll(top); err != nil {
 		t.Errorf("%.200s", err.Error())
 	}
-	if _, err := os.Lstat(d.Path()); !os.IsNotExist(err) {
+	if _, err := os.Lstat(top); !os.IsNotExist(err) {
 		t.Errorf("the directory is there still: %v", err)
 	}
 }
