@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/mountpoint"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -36,7 +37,7 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		defer release()
 
 		if isShown && a.Task.Image == nil {
-			defer kept.Of(ctx, a).CleanUp(makeMountPoints(cfg.User, a.Task.Project.Paths()))
+			defer kept.Of(ctx, a).CleanUp(mountpoint.Make(cfg.User, a.Task.Project.Paths()))
 		}
 
 		caches := cfg.holdCaches(ctx, a)

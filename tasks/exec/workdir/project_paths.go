@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/mountpoint"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
@@ -132,7 +133,7 @@ func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
 	try := func() *sandbox.Unavailable {
 		taskfs.MakeRoot(ps.root) // the probe reports any error
 
-		release := holdMountPoints(ps.user, p.Paths())
+		release := mountpoint.Hold(ps.user, p.Paths())
 		defer release()
 
 		lack := sandbox.ProbeProject(ps.root, ps.user.InBox(), sandbox.Project{Paths: p.Paths(), Private: ps.private})

@@ -1,4 +1,4 @@
-package workdir
+package mountpoint
 
 import (
 	"os"
@@ -13,7 +13,7 @@ func TestMountPointLastsWhileAnAttemptHoldsIt(t *testing.T) {
 	for _, at := range []string{"/me/a", "/me/a", "/me/a", "/me/b"} {
 		attempts.Go(func() {
 			for range 50 {
-				release := makeMountPoints(nil, []string{host + at})
+				release := Make(nil, []string{host + at})
 				if _, err := os.Stat(host + at); err != nil {
 					t.Error(err)
 				}
@@ -34,7 +34,7 @@ func TestMountPointsOfCrashedAgentAreRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	release := holdMountPoints(nil, []string{own + "/p"})
+	release := Hold(nil, []string{own + "/p"})
 	release()
 
 	if entries, err := os.ReadDir(own); err != nil || len(entries) > 0 {

@@ -1,4 +1,13 @@
-package workdir
+// Package mountpoint creates the directories on which projects are mounted, and removes them again.
+//
+// Mounting a project needs a directory at its path. If the host doesn't have one, the sandbox
+// replaces the parent directory with a stand-in, and writes to the stand-in never reach the host.
+// So missing directories are created for real wherever the task's user is allowed to.
+//
+// Removing a directory detaches every task's mounts on it, and several agents may share a host. So
+// each attempt holds a shared lock on the temporary directories along its path, and the last
+// attempt removes them if they are empty.
+package mountpoint
 
 import (
 	"os"
@@ -11,14 +20,6 @@ import (
 
 	"github.com/scagent/scagent/tasks/exec/process"
 )
-
-// Mounting a project needs a directory at its path. If the host doesn't have one, the sandbox
-// replaces the parent directory with a stand-in, and writes to the stand-in never reach the host.
-// So missing directories are created for real wherever the task's user is allowed to.
-//
-// Removing a directory detaches every task's mounts on it, and several agents may share a host. So
-// each attempt holds a shared lock on the temporary directories along its path, and the last
-// attempt removes them if they are empty.
 
 const (
 	// temporaryMode marks a directory as a temporary mount point, in a way that other agents can
@@ -46,31 +47,27 @@ type mountPoints struct {
 	held    []*os.File
 }
 
-// makeMountPoints creates the missing directories along paths, as far as u has permission, and
-// keeps them from being removed until release is called.
-func makeMountPoints(u *process.User, paths []string) (release func()) {
-	m := &mountPoints{user: u, mayMake: true}
-	m.acquire(paths)
-	return m.release
+// Make creates the missing directories along paths, as far as u has permission, and keeps them from
+// being removed until release is called.
+func Make(u *process.User, paths []string) (release func()) {
+	return acquire(&mountPoints{user: u, mayMake: true}, paths)
 }
 
-// holdMountPoints keeps the existing directories along paths from being removed until release is
-// called.
-func holdMountPoints(u *process.User, paths []string) (release func()) {
-	m := &mountPoints{user: u}
-	m.acquire(paths)
-	return m.release
+// Hold keeps the existing directories along paths from being removed until release is called.
+func Hold(u *process.User, paths []string) (release func()) {
+	return acquire(&mountPoints{user: u}, paths)
 }
 
 // acquire creates or locks the directories along paths. It ignores errors, because the sandbox
 // supplies stand-ins for directories that are still missing.
-func (m *mountPoints) acquire(paths []string) {
+func acquire(m *mountPoints, paths []string) (release func()) {
 	process.AsUser(m.user, func() error {
 		for _, path := range paths {
 			m.acquirePath(path)
 		}
 		return nil
 	})
+	return m.release
 }
 
 func (m *mountPoints) acquirePath(path string) {
