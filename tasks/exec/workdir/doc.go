@@ -12,7 +12,7 @@
 //	ROOT/spare-N/                a directory that attempts without inputs use in turn (Spares)
 //	ROOT/spare-N-X/              the directory of a task in a project, whose TMPDIR is in spare-N
 //	ROOT/laid-out/N/             a directory with inputs, cached between attempts (package laidout)
-//	ROOT/../project-KEY-N/       a project without mounts; successive attempts get the same path
+//	ROOT/../project-KEY-N/       a project without mounts, at the same path each time (package stablepath)
 //
 // TMPDIR is hidden, like most files that programs create in HOME, so a plain ls shows only the
 // task's own files. As in a shell, an output pattern matches a hidden name only if it begins with a

@@ -16,6 +16,12 @@ type cacheTurns struct {
 	queue []*cacheTurn // the attempts that use directories or wait for them, the earliest first
 }
 
+// attemptKey identifies an attempt.
+type attemptKey struct {
+	task tasks.ID
+	n    uint32
+}
+
 type cacheTurn struct {
 	attempt attemptKey
 	keys    []string
@@ -42,12 +48,7 @@ func (c *cacheTurns) take(ctx context.Context, a *tasks.Attempt, keys []string) 
 			Ready: other.ended,
 			End:   end,
 		}
-		if a.Postpone != nil {
-			a.Postpone(wait)
-			return nil, nil
-		}
-		if err := awaitInSlot(ctx, a, wait); err != nil {
-			end()
+		if isPostponed, err := postponeOrWait(ctx, a, wait); isPostponed || err != nil {
 			return nil, err
 		}
 	}

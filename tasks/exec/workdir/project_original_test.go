@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/stablepath"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -59,7 +60,7 @@ func TestTaskOfAListCannotRecreateTheUsualPath(t *testing.T) {
 
 	var usual string
 	out := runUnmounted(t, &tasks.Attempt{Task: task, SideBySide: true}, func(d *Dir) {
-		usual = strings.Replace(d.Path(), sideSuffix+"-1", "-1", 1)
+		usual = strings.Replace(d.Path(), stablepath.SideSuffix+"-1", "-1", 1)
 		if err := os.MkdirAll(usual, 0o700); err == nil {
 			t.Errorf("a task at %s could create %s", d.Path(), usual)
 		}

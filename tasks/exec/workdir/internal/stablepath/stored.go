@@ -1,8 +1,7 @@
-package workdir
+package stablepath
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"io/fs"
 	"maps"
@@ -16,7 +15,7 @@ import (
 )
 
 const (
-	// maxSearchedParts limits how many search results pathNumbers remembers.
+	// maxSearchedParts limits how many search results are remembered.
 	maxSearchedParts = 4096
 
 	// searchBytes is how much of a file is searched at a time.
@@ -25,10 +24,8 @@ const (
 	maxNumberDigits = 9
 )
 
-// pathNumbers finds out which stable path (project-KEY-N) is stored in a project's files. It
-// searches the packed parts, because the files can't be unpacked until the path has been chosen,
-// and it reads each part only once. The zero value is ready to use, and safe for concurrent use.
-type pathNumbers struct {
+// searched remembers the searches of recent parts, for all workers in the process.
+var searched struct {
 	mu    sync.Mutex
 	parts map[[2]string]*partSearch // keyed by the part's hash and the name "project-KEY"
 }
@@ -48,24 +45,26 @@ type pathUse struct {
 	isFirm      bool // it counts even in a cache
 }
 
-// storedPaths describes the stable paths that a project's files contain. 0 means none.
-type storedPaths struct {
-	used        int    // the usual path that is in use; a build file's wins, and then the lowest
-	file        string // where it is in use
-	mentioned   int    // the lowest usual path in any file, such as a log or a program
-	highestSide int    // the highest side path that is in use
+// Stored describes the stable paths that a project's files contain. 0 means none.
+type Stored struct {
+	Used        int    // the usual path that is in use; a build file's wins, and then the lowest
+	File        string // where it is in use
+	Mentioned   int    // the lowest usual path in any file, such as a log or a program
+	HighestSide int    // the highest side path that is in use
 }
 
-// find returns the directories name-N and name-side-N that the project of an attempt refers to.
-func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) (found storedPaths) {
+// Find returns the directories name-N and name-side-N that a project refers to. It searches the packed
+// parts and the loose files, because they can't be unpacked until the path has been chosen. It reads
+// each part only once, and is safe for concurrent use.
+func Find(name string, parts []*tasks.Content, loose []tasks.Input, open func(*tasks.Content) (io.ReadCloser, error)) (found Stored) {
 	var uses []pathUse
 	caches := pathuse.Caches{}
 
 	include := func(content *tasks.Content, key string, read func(*partSearch, io.Reader)) {
-		search := ps.searchOf(content, key)
+		search := searchOf(content, key)
 		search.once.Do(func() {
 			// Ignore errors. The attempt holds the content, and will report them when it unpacks it.
-			if r, err := openContent(context.WithoutCancel(ctx), a, content, projectContents); err == nil {
+			if r, err := open(content); err == nil {
 				defer r.Close()
 				read(search, r)
 			}
@@ -73,13 +72,13 @@ func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) 
 
 		uses = append(uses, search.uses...)
 		maps.Copy(caches, search.caches)
-		found.mentioned = lowerNumber(found.mentioned, search.mentioned)
+		found.Mentioned = lowerNumber(found.Mentioned, search.mentioned)
 	}
 
-	for _, part := range partsOf(a.Task) {
+	for _, part := range parts {
 		include(part, name, func(s *partSearch, r io.Reader) { s.read(r, part, name) })
 	}
-	for _, in := range looseFilesOf(a.Task) {
+	for _, in := range loose {
 		include(&in.Content, name+"/"+in.Name, func(s *partSearch, r io.Reader) { s.readLoose(r, &in, name) })
 	}
 
@@ -91,19 +90,19 @@ func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) 
 	return found
 }
 
-func (p *storedPaths) add(use pathUse) {
-	p.highestSide = max(p.highestSide, use.side)
+func (p *Stored) add(use pathUse) {
+	p.HighestSide = max(p.HighestSide, use.side)
 	if use.usual == 0 {
 		return
 	}
 
-	isBetter := p.used == 0 || use.usual < p.used
-	if isBuildFile := pathuse.IsBuildFile(use.name); p.used > 0 && isBuildFile != pathuse.IsBuildFile(p.file) {
+	isBetter := p.Used == 0 || use.usual < p.Used
+	if isBuildFile := pathuse.IsBuildFile(use.name); p.Used > 0 && isBuildFile != pathuse.IsBuildFile(p.File) {
 		isBetter = isBuildFile
 	}
 	if isBetter {
-		p.used = use.usual
-		p.file = use.name
+		p.Used = use.usual
+		p.File = use.name
 	}
 }
 
@@ -183,22 +182,22 @@ func useIn(f pathuse.File, contents io.ReaderAt, name string, buffer []byte) pat
 	return use
 }
 
-func (ps *pathNumbers) searchOf(part *tasks.Content, name string) *partSearch {
+func searchOf(part *tasks.Content, name string) *partSearch {
 	if part.Blob == "" { // an inline part is small, so don't cache its result
 		return &partSearch{}
 	}
 
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
+	searched.mu.Lock()
+	defer searched.mu.Unlock()
 
 	key := [2]string{part.Blob, name}
-	if ps.parts[key] == nil {
-		if ps.parts == nil || len(ps.parts) >= maxSearchedParts {
-			ps.parts = map[[2]string]*partSearch{}
+	if searched.parts[key] == nil {
+		if searched.parts == nil || len(searched.parts) >= maxSearchedParts {
+			searched.parts = map[[2]string]*partSearch{}
 		}
-		ps.parts[key] = &partSearch{}
+		searched.parts[key] = &partSearch{}
 	}
-	return ps.parts[key]
+	return searched.parts[key]
 }
 
 // lowerNumber returns the lower of two numbers, ignoring a 0, which means "no number".
@@ -212,7 +211,7 @@ func lowerNumber(a, b int) int {
 // numbersIn returns the numbers of the stable paths anywhere in a stream.
 func numbersIn(r io.Reader, name string, buffer []byte) (found pathUse) {
 	// Search the end of each piece again with the next piece, because a path may span the boundary.
-	overlap := len(name) + len(sideSuffix) + len("-") + maxNumberDigits
+	overlap := len(name) + len(SideSuffix) + len("-") + maxNumberDigits
 
 	for kept := 0; ; kept = copy(buffer, buffer[len(buffer)-overlap:]) {
 		n, err := io.ReadFull(r, buffer[kept:])
@@ -239,7 +238,7 @@ func numbersInText(text []byte, name string) (found pathUse) {
 			return found
 		}
 
-		if afterSide, isSide := bytes.CutPrefix(text, []byte(sideSuffix)); isSide {
+		if afterSide, isSide := bytes.CutPrefix(text, []byte(SideSuffix)); isSide {
 			found.side = max(found.side, numberAfterHyphen(afterSide))
 		} else {
 			found.usual = lowerNumber(found.usual, numberAfterHyphen(text))
