@@ -171,7 +171,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 
 	if a.Task.Project != nil {
 		d.linkCaches(ctx, a.Task, s)
-		defer d.caches.close()
+		defer d.caches.Close()
 
 		if err := d.enterProject(ctx, a.Task, s); err != nil {
 			return unready(ctx, err)

@@ -74,4 +74,6 @@
 //	spares      directories that attempts use in turn
 //	home        the caches in HOME that outlast the tasks of a project
 //	env         variables, HOME and TMPDIR
+//
+// The parts that need no attempt are in the packages below internal, and in package taskfs.
 package workdir

@@ -7,15 +7,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"runtime"
-	"sync"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -23,38 +21,15 @@ import (
 // HomeCaches preserves the caches that tools create in HOME, such as ~/.cache, from one task of a
 // project to the next. It is safe for concurrent use. A nil *HomeCaches preserves nothing.
 //
-// Each task holds two entries of a dircache.Cache. The project's entry serves one owner and
-// project:
-//
-//	kept/NAME  the files of a cachePlace or kernelCache; kept belongs to the task's user
-//	home       an empty directory, on which a task without a setup or an image mounts its own HOME
-//	times*     the files of a filetimes.Store
-//
-// The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks
-// run, the project's entry has symlinks to them.
-//
-// A task that has a GPU but no project holds one entry, which contains only kernelCaches.
-type HomeCaches struct{ *homeCaches }
-
-// homeCaches is separate so that HomeCaches stays comparable.
-type homeCaches struct {
+// A task in a project holds the two entries that package homecache describes. A task that has a GPU
+// but no project holds one entry, which contains only kernelCaches.
+type HomeCaches struct {
 	dirs    *dircache.Cache
 	times   timePlans
-	scripts inlineScripts
-	started time.Time // constant
+	holders *homecache.Holders
 
 	projectDirs *dircache.Cache // see project_cachedirs.go
 	turns       cacheTurns
-
-	// mu guards uses. It is also held while the links to shared caches are made or removed.
-	mu   sync.Mutex
-	uses map[string]*entryUse // by the directory of the project's entry
-}
-
-// entryUse describes a project's entry for as long as any task holds it.
-type entryUse struct {
-	holders int           // the number of heldCaches
-	shared  []sharedCache // the caches that the project shares; nil until its first task starts
 }
 
 // NewHomeCaches returns the value of Config.HomeCaches. The user of the tasks must be able to reach dir.
@@ -80,7 +55,7 @@ func NewHomeCaches(dir, projectDirs string, b *budget.Budget, logger *slog.Logge
 	ofProjects.Kind = budget.CacheDir
 	ofProjects.Fragile = true
 
-	return &HomeCaches{&homeCaches{dirs: dircache.New(homes), started: time.Now(), projectDirs: dircache.New(ofProjects), uses: map[string]*entryUse{}}}
+	return &HomeCaches{dirs: dircache.New(homes), holders: homecache.NewHolders(), projectDirs: dircache.New(ofProjects)}
 }
 
 // Sweep removes the incomplete entries that earlier agents left behind, and applies the budget.
@@ -99,19 +74,9 @@ func (c *HomeCaches) Close() {
 	}
 }
 
-// heldCaches is the pair of entries that a task uses. With a nil *heldCaches, the task's caches end with it.
-// The entries are in use while a task runs, while an interpreter waits for calls, and while -keep-failed
-// keeps a directory.
-type heldCaches struct {
-	caches          *HomeCaches
-	project, shared *dircache.Hold
-	use             *entryUse // guarded by caches.mu
-	released        sync.Once
-}
-
 // holdCaches returns the entries for an attempt in a project. It returns nil after an error, because a task
 // works without caches too.
-func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *heldCaches {
+func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *homecache.Held {
 	if c.HomeCaches == nil {
 		return nil
 	}
@@ -121,30 +86,12 @@ func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *heldCaches {
 	if err != nil {
 		return nil
 	}
-	shared, err := acquireEmpty(ctx, c.HomeCaches.dirs, c.keyOfSharedCaches(a), labelOfCaches(t, sharedLabel))
+	shared, err := acquireEmpty(ctx, c.HomeCaches.dirs, c.keyOfOwner(a, "shared", identifyAcrossProjects), labelOfCaches(t, homecache.SharedLabel))
 	if err != nil {
 		project.Release()
 		return nil
 	}
-
-	h := &heldCaches{caches: c.HomeCaches, project: project, shared: shared, use: c.HomeCaches.addHolder(project.Dir())}
-	if err := os.MkdirAll(h.home(), 0o700); err != nil {
-		h.release()
-		return nil
-	}
-	return h
-}
-
-// addHolder counts another holder of the project's entry in dir. unlinkShared undoes that.
-func (c *HomeCaches) addHolder(dir string) *entryUse {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	if c.uses[dir] == nil {
-		c.uses[dir] = &entryUse{}
-	}
-	c.uses[dir].holders++
-	return c.uses[dir]
+	return c.HomeCaches.holders.Add(project, shared)
 }
 
 // acquireEmpty returns the entry with a key, which starts out empty.
@@ -160,11 +107,6 @@ func acquireEmpty(ctx context.Context, c *dircache.Cache, key, label string) (*d
 // rebuilt, as a build directory does on the user's host.
 func (c *Config) keyOfCaches(a *tasks.Attempt) string {
 	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path), func(i *tasks.Image) string { return i.Name })
-}
-
-// keyOfSharedCaches returns the key of the shared entry.
-func (c *Config) keyOfSharedCaches(a *tasks.Attempt) string {
-	return c.keyOfOwner(a, "shared", identifyAcrossProjects)
 }
 
 // identifyAcrossProjects tells images apart by their digest, because a name such as ./image.tar
@@ -206,48 +148,57 @@ func labelOfCaches(t *tasks.Task, label string) string {
 	return tasks.Shorten(tasks.Line(label), 200)
 }
 
-func (h *heldCaches) files() string       { return dircache.Kept(h.project.Dir()) }
-func (h *heldCaches) sharedFiles() string { return dircache.Kept(h.shared.Dir()) }
-
-// sharedShown returns the path at which a task sees the shared entry's files.
-func (h *heldCaches) sharedShown(t *tasks.Task) string {
-	if t.Image != nil {
-		return sandbox.SharedCachesDir
-	}
-	return h.sharedFiles()
-}
-
-// home returns the path at which a task sees its HOME if its project is mounted and it has no setup
-// or image. The path is the same for all such tasks of the project, because compilers rebuild a
-// library when its path changes. It is "" if h is nil.
-func (h *heldCaches) home() string {
-	if h == nil {
-		return ""
-	}
-	return filepath.Join(h.project.Dir(), "home")
-}
-
-func (h *heldCaches) release() {
-	if h == nil {
-		return
-	}
-
-	h.released.Do(func() {
-		h.unlinkShared()
-		h.project.Release()
-		h.shared.Release()
-	})
-}
-
-// heldCachesKey is the context key for a *heldCaches. The context carries it through Environments
+// heldCachesKey is the context key for a *homecache.Held. The context carries it through Environments
 // and back into this package.
 type heldCachesKey struct{}
 
-func (h *heldCaches) addTo(ctx context.Context) context.Context {
-	return context.WithValue(ctx, heldCachesKey{}, h)
+func heldCachesOf(ctx context.Context) *homecache.Held {
+	h, _ := ctx.Value(heldCachesKey{}).(*homecache.Held)
+	return h
 }
 
-func heldCachesOf(ctx context.Context) *heldCaches {
-	h, _ := ctx.Value(heldCachesKey{}).(*heldCaches)
-	return h
+// planHome returns the links that are part of a cached directory. There are none if a setup or an
+// image has a say in HOME. held may be nil.
+func planHome(held *homecache.Held, t *tasks.Task, v *View) homecache.Layout {
+	if held == nil || t.HostHome || t.Image != nil || len(v.Below) > 0 || v.Sub == "" {
+		return homecache.Layout{}
+	}
+	return held.Layout()
+}
+
+// linkCaches links the caches that ctx carries into HOME. A setup gets no caches, because its files
+// must be self-contained.
+func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
+	held := heldCachesOf(ctx)
+	if held == nil || d.isOfSetup() {
+		return
+	}
+
+	dirs := homecache.Dirs{Home: d.base, Project: d.path, Shown: d.Shown(), Tmp: d.Tmp()}
+	if t.Image != nil {
+		dirs.Tmp = (&sandbox.Image{Scratch: d.ImageScratch()}).Tmp()
+	}
+	if d.layout.isKept() {
+		dirs.LaidOut = d.layout.home
+	}
+	d.caches = held.Link(t, s, dirs)
+}
+
+// Caches returns the directory that an image must mount at sandbox.CachesDir, or "".
+func (d *Dir) Caches() string { return d.cacheFiles }
+
+// SharedCaches returns the directory that an image must mount at sandbox.SharedCachesDir, or "".
+func (d *Dir) SharedCaches() string {
+	if d.caches == nil {
+		return ""
+	}
+	return d.caches.SharedPath
+}
+
+// CachePlaces returns the paths, relative to HOME, that are linked to persistent caches.
+func (d *Dir) CachePlaces() []string {
+	if d.caches == nil {
+		return nil
+	}
+	return homecache.Places()
 }

@@ -88,7 +88,7 @@ func (d *Dir) holdKernels(ctx context.Context, a *tasks.Attempt) (dir string, re
 		return "", nothing
 	}
 	if held := heldCachesOf(ctx); held != nil {
-		return held.files(), nothing
+		return held.Files(), nothing
 	}
 	if len(a.GPUs) == 0 || d.cfg.HomeCaches == nil {
 		return "", nothing

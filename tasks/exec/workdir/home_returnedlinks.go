@@ -26,7 +26,7 @@ func (p *projectCollector) dropLinksIntoHome() {
 		if it.mode.Type() != fs.ModeSymlink || !path.IsAbs(it.target) || p.isOfVirtualenv(it.name) {
 			return false
 		}
-		if !l.isCacheLink(it.target) && !p.endsWithTask(it.target) {
+		if !l.IsCacheLink(it.target) && !p.endsWithTask(it.target) {
 			return false
 		}
 
@@ -50,16 +50,5 @@ func (p *projectCollector) isOfVirtualenv(name string) bool {
 // returns false, because the next task gets the setup's files again.
 func (p *projectCollector) endsWithTask(at string) bool {
 	name, isInHome := strings.CutPrefix(at, p.dir.Home()+"/")
-	if !isInHome || p.a.Task.Setup != nil {
-		return false
-	}
-
-	_, err := p.dir.caches.home.Lstat(name) // a Root doesn't follow the links to the caches
-	return err == nil
-}
-
-// isCacheLink reports whether a link with this target is a copy of one that the worker has made in
-// place of a cache directory.
-func (l *homeLinks) isCacheLink(target string) bool {
-	return l.targets[target] || path.Dir(target) == l.sharedShown
+	return isInHome && p.a.Task.Setup == nil && p.dir.caches.IsInHome(name)
 }

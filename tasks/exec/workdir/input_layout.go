@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -36,7 +37,7 @@ type layout struct {
 	tree          *laidout.List   // empty without a tree
 	parts         []*laidout.List // the parts of a project
 	below         []*laidout.List
-	home          plannedHome
+	home          homecache.Layout
 	sharedSources []string  // identifies the sources of parts and below
 	source        io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
 }
@@ -168,7 +169,7 @@ func (l *layout) planOwn(t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
 	}
 
 	plan := laidout.NewPlan([]*laidout.List{l.tree})
-	return plan, addEach(plan.Add, fixed, l.home.entries, l.tree.Entries, inputs)
+	return plan, addEach(plan.Add, fixed, l.home.Entries, l.tree.Entries, inputs)
 }
 
 // planShared returns a plan with only the parts of a project and the prepared files.

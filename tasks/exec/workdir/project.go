@@ -41,8 +41,8 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		}
 
 		caches := cfg.holdCaches(ctx, a)
-		defer kept.Of(ctx, a).CleanUp(caches.release)
-		ctx = caches.addTo(ctx)
+		defer kept.Of(ctx, a).CleanUp(caches.Release)
+		ctx = context.WithValue(ctx, heldCachesKey{}, caches)
 
 		return cfg.withCacheDirs(ctx, a, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 			return runWithTimes(ctx, cfg, a, isShown, do)
@@ -71,7 +71,7 @@ func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bo
 	if !isShown && needsStablePath(a.Task) {
 		return runAtStablePath(ctx, cfg, a, run)
 	}
-	return run(View{Sub: ProjectName, Shown: caches.home()})
+	return run(View{Sub: ProjectName, Shown: caches.Home()})
 }
 
 func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {

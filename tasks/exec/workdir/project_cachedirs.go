@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
@@ -73,7 +74,7 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 	}
 
 	keys := c.keysOfCacheDirs(a)
-	endTurn, err := caches.caches.turns.take(ctx, a, keys)
+	endTurn, err := c.HomeCaches.turns.take(ctx, a, keys)
 	if err != nil {
 		return unready(ctx, err)
 	}
@@ -101,11 +102,11 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 	var dirs []cacheDir
 	for i, name := range names {
 		label := labelOfCaches(a.Task, path.Join(a.Task.Project.Path, name))
-		hold, err := acquireEmpty(ctx, caches.caches.projectDirs, keys[i], label)
+		hold, err := acquireEmpty(ctx, c.HomeCaches.projectDirs, keys[i], label)
 		if err == nil {
 			defer hold.Release()
 			dirs = append(dirs, cacheDir{name: name, key: keys[i], hold: hold})
-			err = caches.tieToTimes(dirs[i])
+			err = tieToTimes(caches, dirs[i])
 		}
 		if err != nil {
 			return unready(ctx, internal("-cache-dir "+name, err))
@@ -115,8 +116,8 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 }
 
 // tieToTimes empties a directory that has lost its mark, and marks it.
-func (h *heldCaches) tieToTimes(dir cacheDir) error {
-	files, err := os.OpenRoot(h.files()) // use a Root, because tasks can write there
+func tieToTimes(h *homecache.Held, dir cacheDir) error {
+	files, err := os.OpenRoot(h.Files()) // use a Root, because tasks can write there
 	if err != nil {
 		return err
 	}
@@ -134,8 +135,8 @@ func (h *heldCaches) tieToTimes(dir cacheDir) error {
 
 // removeMark makes a cache directory start empty, or all those of the project if mark is marksName.
 // It needs no free space.
-func (h *heldCaches) removeMark(mark string) {
-	if files, err := os.OpenRoot(h.files()); err == nil {
+func removeMark(h *homecache.Held, mark string) {
+	if files, err := os.OpenRoot(h.Files()); err == nil {
 		files.RemoveAll(mark)
 		files.Close()
 	}
@@ -161,7 +162,7 @@ func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, s *process
 	d.putAway(dirs)
 	if isTorn {
 		for _, dir := range dirs {
-			heldCachesOf(ctx).removeMark(dir.mark())
+			removeMark(heldCachesOf(ctx), dir.mark())
 		}
 	}
 

@@ -37,7 +37,7 @@ func (c *collector) findChanges() error {
 	p := &projectCollector{collector: c, baseline: c.dir.baseline, kinds: map[string]changes.Kind{}, inGit: map[string][]string{}}
 	found, err := p.baseline.compare()
 	if errors.Is(err, fs.ErrPermission) && c.dir.layout.isKept() { // the snapshot then covers HOME too
-		c.dir.layout.unlockHome(c.dir.base)
+		c.dir.layout.home.Unlock(c.dir.base)
 		found, err = p.baseline.compare()
 	}
 	if err != nil {

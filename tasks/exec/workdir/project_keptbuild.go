@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/internal/filetimes"
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -54,7 +55,7 @@ type timePlan struct {
 // plans. Its methods accept a nil receiver, which leaves all times unchanged.
 type taskTimes struct {
 	plans  *timePlans
-	caches *heldCaches
+	caches *homecache.Held
 	a      *tasks.Attempt
 	began  time.Time // by the file system's clock; zero until it is needed or the program starts
 
@@ -73,12 +74,12 @@ func taskTimesOf(ctx context.Context) *taskTimes {
 
 // beginTimes plans the file times for an attempt, and returns a context that carries the plan. The
 // caller must call end after collecting the results. Function calls get no plan.
-func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldCaches) (_ context.Context, end func()) {
+func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *homecache.Held) (_ context.Context, end func()) {
 	if caches == nil || a.Task.Callee != nil {
 		return ctx, func() {}
 	}
 
-	t := &taskTimes{plans: &caches.caches.times, caches: caches, a: a}
+	t := &taskTimes{plans: &c.HomeCaches.times, caches: caches, a: a}
 	t.begin(ctx)
 	if t.plan != nil {
 		t.plan.awaitDue(t.began)
@@ -86,7 +87,7 @@ func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldC
 	return context.WithValue(ctx, taskTimesKey{}, t), func() { t.end(context.WithoutCancel(ctx)) }
 }
 
-func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.project.Dir()) }
+func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.Dir()) }
 
 // mayKeepProducts reports whether the task can write to a persistent place that may contain a build
 // directory. Such places are Project.CacheDirs, the real home directory, a mounted directory, and the
@@ -96,8 +97,8 @@ func (t *taskTimes) mayKeepProducts() bool {
 		return true
 	}
 
-	return slices.ContainsFunc(cachePlaces, func(place cachePlace) bool {
-		return place.isCommon && hasOwnEntry(filepath.Join(t.caches.files(), place.name))
+	return slices.ContainsFunc(homecache.CommonDirs, func(name string) bool {
+		return hasOwnEntry(filepath.Join(t.caches.Files(), name))
 	})
 }
 
@@ -172,14 +173,14 @@ func (t *taskTimes) end(ctx context.Context) {
 // then miss an edit, so the project's cache directories start empty.
 func (t *taskTimes) checkRecorded(err error) {
 	if err != nil {
-		t.caches.removeMark(marksName)
+		removeMark(t.caches, marksName)
 	}
 }
 
 // now returns the modification time that a newly written file would get. It asks the file system,
 // because a file server has its own clock.
 func (t *taskTimes) now() time.Time {
-	root, err := os.OpenRoot(t.caches.project.Dir())
+	root, err := os.OpenRoot(t.caches.Dir())
 	if err != nil {
 		return time.Now()
 	}
@@ -239,7 +240,7 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 // empty entry would be removed after its task, along with the record of file times, even though
 // build products remain in the real home directory or a mounted one.
 func (t *taskTimes) keepEntry() {
-	files, err := os.OpenRoot(t.caches.files()) // use a Root, because tasks can write there
+	files, err := os.OpenRoot(t.caches.Files()) // use a Root, because tasks can write there
 	if err != nil {
 		return
 	}

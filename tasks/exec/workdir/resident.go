@@ -69,8 +69,8 @@ type Resident struct {
 // Settle turns d into a Resident by recording the files that all calls share. A process with the
 // spec s must already be running in d. The caller must close the result.
 func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
-	d.caches.keepNew()
-	d.caches.linkMixed()
+	d.caches.KeepNew()
+	d.caches.LinkMixed()
 
 	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s), parts: partCopies{}}
 	if home.lower != nil {
@@ -298,8 +298,8 @@ func (r *Resident) Reset() error {
 		}
 	}
 
-	r.dir.caches.keepNew()
-	defer r.dir.caches.linkMixed()
+	r.dir.caches.KeepNew()
+	defer r.dir.caches.LinkMixed()
 	return r.baseline.restore()
 }
 

@@ -205,7 +205,7 @@ func (d *Dir) completeView(ctx context.Context) error {
 		return cmp.Or(context.Cause(ctx), internal("copy the setup's files", err))
 	}
 	if d.layout.isKept() {
-		if err := d.layout.completeHome(base); err != nil {
+		if err := d.layout.home.Complete(base, d.layout.dir.Lacks); err != nil {
 			return internal("work directory", err)
 		}
 		return d.seal()

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
 )
 
 const tmpName = ".tmp"
@@ -34,7 +35,7 @@ type Dir struct {
 	covered    coverage         // in a project, the names that other inputs occupy; set by Place
 	parts      []*tasks.Content // the project parts that the directory started with
 	baseline   *projectBaseline // nil unless changes to a project are returned
-	caches     *homeLinks       // may be nil
+	caches     *homecache.Links // may be nil
 	cacheFiles string           // the files of the cache entry that the task uses; may be empty
 	view       *view            // set if RunIn created the directory; may be nil
 	ofCall     bool             // the Dir receives one call's inputs, in a Resident's directory

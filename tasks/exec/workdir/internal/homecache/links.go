@@ -1,7 +1,6 @@
-package workdir
+package homecache
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -22,9 +21,8 @@ type cachePlace struct {
 	inHome string
 	name   string // its name in the project's cache entry
 
-	isLock   bool   // a lock file, which the tool creates itself
-	isCommon bool   // a directory such as ~/.cache, in which each tool has its own cache
-	system   string // the GOOS that it applies to, or "" for all
+	isLock bool   // a lock file, which the tool creates itself
+	system string // the GOOS that it applies to, or "" for all
 
 	// variable, if set, gives the tool the cache's real path, because HOME's path may change.
 	// If a task has that variable or one in movedBy, it has chosen another place.
@@ -52,9 +50,12 @@ func setsNpmNotifier(entry string) bool {
 	return strings.EqualFold(name, npmNotifier)
 }
 
-var cachePlaces = []cachePlace{
-	{inHome: ".cache", name: "cache", isCommon: true},
-	{inHome: "Library/Caches", name: "library", isCommon: true, system: "darwin"},
+// CommonDirs are the places in Held.Files, such as ~/.cache, in which each tool has its own cache.
+var CommonDirs = []string{"cache", "library"}
+
+var cachePlaces = slices.DeleteFunc([]cachePlace{
+	{inHome: ".cache", name: "cache"},
+	{inHome: "Library/Caches", name: "library", system: "darwin"},
 	goModules,
 	uvPythons,
 	npmPackages,
@@ -66,15 +67,15 @@ var cachePlaces = []cachePlace{
 	// Tasks that share the downloads of Cargo must share its locks.
 	{inHome: ".cargo/.package-cache", name: "cargo.lock", isLock: true},
 	{inHome: ".cargo/.package-cache-mutate", name: "cargo-mutate.lock", isLock: true},
-}
+}, cachePlace.isOfOtherSystem)
 
-// homeLinks links one task's HOME to the persistent caches. Apart from lock files, it doesn't
+// Links links one task's HOME to the persistent caches. Apart from lock files, it doesn't
 // replace a setup's files, so the task finds them as the setup left them. Errors only mean that a
-// cache isn't used. linkMixed, keepNew and close do nothing on a nil *homeLinks.
-type homeLinks struct {
+// cache isn't used. LinkMixed, KeepNew and Close accept a nil *Links.
+type Links struct {
 	home, files *os.Root
 	shown       string        // the path at which the task sees files
-	sharedPath  string        // the path of the shared caches, which files has links to
+	SharedPath  string        // the path of the shared caches, which files has links to
 	sharedShown string        // the path at which the task sees the shared caches
 	user        *process.User // of the task; may be nil
 
@@ -90,32 +91,43 @@ type mixedPlace struct {
 	ofSetup []string
 }
 
-// linkCaches links the caches that ctx carries into HOME. A setup gets no caches, because its files
-// must be self-contained.
-func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
-	held := heldCachesOf(ctx)
-	if held == nil || d.isOfSetup() {
-		return
-	}
+// Dirs are the directories of one task in a project.
+type Dirs struct {
+	Home    string
+	Project string // the task's copy
+	Shown   string // the path at which the task sees that copy
+	Tmp     string // the directory that the task will see as TMPDIR
+	LaidOut Layout // the links that HOME already has
+}
 
-	d.shareUVLocks(held, t)
+// Link links the caches into a task's HOME, for the user s.User, and adds their variables to s.Env.
+// It returns nil if the task has the host's home, or after an error.
+func (h *Held) Link(t *tasks.Task, s *process.Spec, d Dirs) *Links {
+	h.shareUVLocks(t, d, s.User)
 	if t.HostHome {
-		return
+		return nil
 	}
 
-	l, err := openHomeLinks(d.base, held.files(), d.cfg.User)
+	home, err := os.OpenRoot(d.Home)
 	if err != nil {
-		return
+		return nil
 	}
-	l.sharedPath = held.sharedFiles()
-	l.sharedShown = held.sharedShown(t)
-	l.laidOut = d.layout.homeTargets()
-	d.caches = l
+	files, err := os.OpenRoot(h.Files())
+	if err != nil {
+		home.Close()
+		return nil
+	}
+	taskfs.GiveToUser(s.User, files, ".")
+
+	l := &Links{home: home, files: files, shown: h.Files(), user: s.User, targets: map[string]bool{}}
+	l.SharedPath = h.sharedFiles()
+	l.sharedShown = h.sharedShown(t)
+	l.laidOut = d.LaidOut.targets
 
 	if t.Image != nil {
 		l.shown = sandbox.CachesDir
 	}
-	held.linkShared(l.sharedShown, d.path, d.cfg.User)
+	h.linkShared(l.sharedShown, d.Project, s.User)
 
 	for _, place := range cachePlaces {
 		isLinked := l.linkPlace(place)
@@ -125,81 +137,60 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 			s.Env = append(s.Env, place.variable+"="+l.resolve(place.name))
 		}
 	}
-	l.linkMixed()
+	l.LinkMixed()
 
 	// npm remembers in HOME when it last looked for a newer npm, so it would look in every task.
 	if !slices.ContainsFunc(s.Env, setsNpmNotifier) {
 		s.Env = append(s.Env, npmNotifier+"=false")
 	}
 
-	if d.usesUV(t) {
+	if usesUV(t, d.Project) {
 		l.configureUV(t, s.Env) // if this fails, uv follows the symlink
 	}
+	return l
+}
+
+// Places returns the paths, relative to HOME, that Link links to persistent caches.
+func Places() (names []string) {
+	for _, place := range cachePlaces {
+		names = append(names, place.inHome)
+	}
+	return names
+}
+
+// IsInHome reports whether a name exists in HOME, outside the caches.
+func (l *Links) IsInHome(name string) bool {
+	_, err := l.home.Lstat(name) // a Root doesn't follow the links to the caches
+	return err == nil
+}
+
+// IsCacheLink reports whether a link with this target is a copy of one that the worker has made in
+// place of a cache directory.
+func (l *Links) IsCacheLink(target string) bool {
+	return l.targets[target] || path.Dir(target) == l.sharedShown
 }
 
 // resolve returns the path of a cache without symlinks. A shared cache then has the same path in all projects.
-func (l *homeLinks) resolve(name string) string {
+func (l *Links) resolve(name string) string {
 	if target, err := l.files.Readlink(name); err == nil {
 		return target
 	}
 	return path.Join(l.shown, name)
 }
 
-func (p cachePlace) appliesHere() bool { return p.system == "" || p.system == runtime.GOOS }
+func (p cachePlace) isOfOtherSystem() bool { return p.system != "" && p.system != runtime.GOOS }
 
 // isMoved reports whether the task or its worker has chosen another place for the cache.
 func (p cachePlace) isMoved(t *tasks.Task, env []string) bool {
-	return HasVariable(t.Env, "HOME") || slices.ContainsFunc(env, func(entry string) bool {
+	_, hasHome := t.Env["HOME"]
+	return hasHome || slices.ContainsFunc(env, func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
 		return name == p.variable || slices.Contains(p.movedBy, name)
 	})
 }
 
-// Caches returns the directory that an image must mount at sandbox.CachesDir, or "".
-func (d *Dir) Caches() string { return d.cacheFiles }
-
-// SharedCaches returns the directory that an image must mount at sandbox.SharedCachesDir, or "".
-func (d *Dir) SharedCaches() string {
-	if d.caches == nil {
-		return ""
-	}
-	return d.caches.sharedPath
-}
-
-// CachePlaces returns the paths, relative to HOME, that are linked to persistent caches.
-func (d *Dir) CachePlaces() (names []string) {
-	if d.caches == nil {
-		return nil
-	}
-
-	for _, place := range cachePlaces {
-		if place.appliesHere() {
-			names = append(names, place.inHome)
-		}
-	}
-	return names
-}
-
-func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error) {
-	l = &homeLinks{shown: files, user: u, targets: map[string]bool{}}
-	if l.home, err = os.OpenRoot(home); err != nil {
-		return nil, err
-	}
-	if l.files, err = os.OpenRoot(files); err != nil {
-		l.home.Close()
-		return nil, err
-	}
-
-	taskfs.GiveToUser(l.user, l.files, ".")
-	return l, nil
-}
-
 // linkPlace links a place in HOME to its persistent cache, and reports whether it succeeded.
-func (l *homeLinks) linkPlace(place cachePlace) bool {
-	if !place.appliesHere() {
-		return false
-	}
-
+func (l *Links) linkPlace(place cachePlace) bool {
 	target, isLaidOut := l.laidOut[place.inHome]
 	if !place.isLock && taskfs.MkdirAllForUser(l.user, l.files, place.name) != nil {
 		if isLaidOut {
@@ -218,13 +209,13 @@ func (l *homeLinks) linkPlace(place cachePlace) bool {
 	}
 
 	err := l.link(place.inHome, place.name)
-	if errors.Is(err, fs.ErrExist) && place.isCommon {
+	if errors.Is(err, fs.ErrExist) && slices.Contains(CommonDirs, place.name) {
 		l.mixed = append(l.mixed, mixedPlace{place, taskfs.NamesIn(l.home, place.inHome)})
 	}
 	return err == nil
 }
 
-func (l *homeLinks) link(inHome, name string) error {
+func (l *Links) link(inHome, name string) error {
 	if err := taskfs.MkdirAllForUser(l.user, l.home, path.Dir(inHome)); err != nil {
 		return err
 	}
@@ -237,8 +228,8 @@ func (l *homeLinks) link(inHome, name string) error {
 	return taskfs.GiveToUser(l.user, l.home, inHome)
 }
 
-// linkMixed links each persistent cache into its mixed place, unless that name is already taken.
-func (l *homeLinks) linkMixed() {
+// LinkMixed links each persistent cache into its mixed place, unless that name is already taken.
+func (l *Links) LinkMixed() {
 	if l == nil {
 		return
 	}
@@ -250,9 +241,9 @@ func (l *homeLinks) linkMixed() {
 	}
 }
 
-// keepNew moves the new caches that the task has created in the mixed places into the persistent
+// KeepNew moves the new caches that the task has created in the mixed places into the persistent
 // storage.
-func (l *homeLinks) keepNew() {
+func (l *Links) KeepNew() {
 	if l == nil {
 		return
 	}
@@ -268,14 +259,14 @@ func (l *homeLinks) keepNew() {
 	}
 }
 
-// close saves the task's new caches and closes the directories. Call it when the task's programs
+// Close saves the task's new caches and closes the directories. Call it when the task's programs
 // have ended.
-func (l *homeLinks) close() {
+func (l *Links) Close() {
 	if l == nil {
 		return
 	}
 
-	l.keepNew()
+	l.KeepNew()
 	l.home.Close()
 	l.files.Close()
 }

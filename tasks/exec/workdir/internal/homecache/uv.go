@@ -1,21 +1,86 @@
-package workdir
+package homecache
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/uvlock"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
+
+const (
+	uvCache  = "cache/uv" // in the project's entry; uv uses ~/.cache on macOS too
+	uvConfig = ".config/uv/uv.toml"
+)
+
+// uvCommand matches a command line that calls uv.
+var uvCommand = text.MustCompile(`\buvx?\b`)
+
+// usesUV reports whether a task is likely to call uv. Other tasks don't get its configuration file, so that
+// their home directory has no ~/.config.
+func usesUV(t *tasks.Task, project string) bool {
+	if uvCommand.MatchString(t.Shell) || slices.ContainsFunc(t.Argv, uvCommand.MatchString) {
+		return true
+	}
+
+	_, err := os.Lstat(filepath.Join(project, "uv.lock"))
+	return err == nil
+}
+
+// configureUV gives uv the real path of its shared cache, because "uv cache clean" fails if the cache
+// directory is a symlink. A user-level configuration file leaves the task's environment unchanged, and
+// ranks below the project's own settings. The symlink remains for a task that ignores the file.
+func (l *Links) configureUV(t *tasks.Task, env []string) error {
+	target, err := l.files.Readlink(uvCache)
+	if err != nil {
+		return nil // the project has a cache of its own
+	}
+
+	userCache := cachePlace{variable: "XDG_CACHE_HOME"}
+	if l.setupHasUVCache() || userCache.isMoved(t, env) {
+		return nil
+	}
+
+	quoted := strconv.Quote(target)
+	if quoted != `"`+target+`"` { // Go's escapes aren't all valid in TOML
+		return nil
+	}
+
+	if err := taskfs.MkdirAllForUser(l.user, l.home, path.Dir(uvConfig)); err != nil {
+		return err
+	}
+	f, err := l.home.OpenFile(uvConfig, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // a setup's file stays
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	if _, err := fmt.Fprintf(f, "cache-dir = %s\n", quoted); err != nil {
+		return err
+	}
+	return taskfs.GiveToUser(l.user, l.home, uvConfig)
+}
+
+func (l *Links) setupHasUVCache() bool {
+	dir, name := path.Split(uvCache)
+	return slices.ContainsFunc(l.mixed, func(place mixedPlace) bool {
+		return place.name == path.Clean(dir) && slices.Contains(place.ofSetup, name)
+	})
+}
 
 // uvLocks is the directory for the locks of uv's scripts, in the shared entry.
 const uvLocks = "uv-locks"
@@ -35,17 +100,17 @@ const (
 // building. uv has no setting for either place, so the lock becomes a link to a shared file.
 //
 // After an error, the task runs with a private lock.
-func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
-	if !ShowsProject(t) && t.Image == nil { // concurrent copies have different paths
+func (h *Held) shareUVLocks(t *tasks.Task, d Dirs, u *process.User) {
+	if t.Project.Path == "" && t.Image == nil { // concurrent copies have different paths
 		return
 	}
 
-	scripts := held.caches.scripts.in(d.path, upload{held.project.Dir(), t.Project.SentAt.UTC()})
+	scripts := h.holders.scripts.in(d.Project, upload{h.Dir(), t.Project.SentAt.UTC()})
 	if len(scripts) == 0 {
 		return
 	}
 
-	shared, err := os.OpenRoot(held.sharedFiles())
+	shared, err := os.OpenRoot(h.sharedFiles())
 	if err != nil {
 		return
 	}
@@ -57,8 +122,8 @@ func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
 	}
 	defer tmp.Close()
 
-	taskfs.GiveToUser(d.cfg.User, shared, ".")
-	if err := taskfs.MkdirAllForUser(d.cfg.User, shared, uvLocks); err != nil {
+	taskfs.GiveToUser(u, shared, ".")
+	if err := taskfs.MkdirAllForUser(u, shared, uvLocks); err != nil {
 		return
 	}
 
@@ -71,40 +136,39 @@ func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
 			if f, err := shared.OpenFile(lock, os.O_CREATE|os.O_EXCL, 0o644); err == nil {
 				f.Close()
 			}
-			taskfs.GiveToUser(d.cfg.User, shared, lock)
+			taskfs.GiveToUser(u, shared, lock)
 
-			tmp.Symlink(path.Join(held.sharedShown(t), lock), name)
-			taskfs.GiveToUser(d.cfg.User, tmp, name)
+			tmp.Symlink(path.Join(h.sharedShown(t), lock), name)
+			taskfs.GiveToUser(u, tmp, name)
 		}
 	}
 }
 
-// openTmp opens the directory that the task will see as TMPDIR.
-func (d *Dir) openTmp(t *tasks.Task) (*os.Root, error) {
+// openTmp opens d.Tmp, which for an image doesn't exist yet.
+func (d Dirs) openTmp(t *tasks.Task) (*os.Root, error) {
 	if t.Image == nil {
-		return os.OpenRoot(d.Tmp())
+		return os.OpenRoot(d.Tmp)
 	}
 
-	tmp := (&sandbox.Image{Scratch: d.ImageScratch()}).Tmp()
-	if err := os.MkdirAll(tmp, 0o755); err != nil {
+	if err := os.MkdirAll(d.Tmp, 0o755); err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(tmp, fs.ModeSticky|0o777); err != nil {
+	if err := os.Chmod(d.Tmp, fs.ModeSticky|0o777); err != nil {
 		return nil, err
 	}
-	return os.OpenRoot(tmp)
+	return os.OpenRoot(d.Tmp)
 }
 
 // spellingsOf returns the absolute paths under which uv may know a file in the project. uv resolves
 // neither symbolic links nor "..".
-func (d *Dir) spellingsOf(t *tasks.Task, name string) []string {
-	paths := []string{path.Join(d.Shown(), name)}
+func (d Dirs) spellingsOf(t *tasks.Task, name string) []string {
+	paths := []string{path.Join(d.Shown, name)}
 	if t.Project.Alias != "" {
 		paths = append(paths, path.Join(t.Project.Alias, name))
 	}
 
 	// From the subdirectory a/b, the file a/c is ../c.
-	start := path.Join(d.Shown(), t.Project.Start)
+	start := path.Join(d.Shown, t.Project.Start)
 	up := "/"
 	for dir := start; ; dir = path.Dir(dir) {
 		if below, isBelow := strings.CutPrefix(paths[0], dir+"/"); isBelow || dir == "/" {

@@ -1,4 +1,4 @@
-package workdir
+package homecache
 
 import (
 	"errors"
@@ -14,8 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 )
 
-// sharedLabel describes the shared entry in the output of "scagent cache".
-const sharedLabel = "shared by projects (Go, npm, Cargo, pip, uv)"
+// SharedLabel describes the shared entry in the output of "scagent cache".
+const SharedLabel = "shared by projects (Go, npm, Cargo, pip, uv)"
 
 // sharedCache is a cache that all projects of an owner use together. That is safe only if its tool
 // addresses files by content or by version, and allows concurrent use. Sharing a build directory would
@@ -57,9 +57,9 @@ func userCacheDir() string {
 // The first task in an idle project decides which caches are shared, and tries to replace what earlier tasks
 // left in their place. Tasks that join it only fix what needsRepair reports, because a running task may be using
 // the rest.
-func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
-	h.caches.mu.Lock()
-	defer h.caches.mu.Unlock()
+func (h *Held) linkShared(shown, dir string, u *process.User) {
+	h.holders.mu.Lock()
+	defer h.holders.mu.Unlock()
 
 	isFirst := h.use.shared == nil
 	if isFirst {
@@ -75,7 +75,7 @@ func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	}
 
 	// Tasks can write to both directories, so all changes go through a Root.
-	project, err := os.OpenRoot(h.files())
+	project, err := os.OpenRoot(h.Files())
 	if err != nil {
 		return
 	}
@@ -104,8 +104,8 @@ func adoptWholeNpmCache(shared *os.Root) {
 // needsRepair reports whether a task has deleted the project's link to the cache, or damaged its
 // target. A lock also needs repair if a task has replaced its link. needsRepair takes far fewer
 // system calls than link, which matters in a list of short tasks.
-func (h *heldCaches) needsRepair(c sharedCache, target string) bool {
-	current, err := os.Readlink(filepath.Join(h.files(), c.inProject))
+func (h *Held) needsRepair(c sharedCache, target string) bool {
+	current, err := os.Readlink(filepath.Join(h.Files(), c.inProject))
 	if c.isLock {
 		return current != target
 	}
@@ -189,20 +189,20 @@ func (c sharedCache) adopt(project, shared *os.Root) error {
 // caches when that reaches zero. The shared entry can then be evicted, and dangling links
 // make tools fail. The links would also keep an
 // otherwise empty entry on the disk.
-func (h *heldCaches) unlinkShared() {
-	h.caches.mu.Lock()
-	defer h.caches.mu.Unlock()
+func (h *Held) unlinkShared() {
+	h.holders.mu.Lock()
+	defer h.holders.mu.Unlock()
 
 	h.use.holders--
 	if h.use.holders == 0 {
-		delete(h.caches.uses, h.project.Dir())
+		delete(h.holders.uses, h.project.Dir())
 		h.removeLinks()
 	}
 }
 
 // removeLinks removes the symlinks at the paths of the shared caches in the project's entry.
-func (h *heldCaches) removeLinks() {
-	project, err := os.OpenRoot(h.files())
+func (h *Held) removeLinks() {
+	project, err := os.OpenRoot(h.Files())
 	if err != nil {
 		return
 	}
