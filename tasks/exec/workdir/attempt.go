@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/offered"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
@@ -43,7 +44,7 @@ type Config struct {
 	HomeCaches *HomeCaches
 
 	// Shortcut gives TMPDIR a short path. If it is nil, tasks get the full path below Root.
-	Shortcut *Shortcut
+	Shortcut *shortcut.Links
 	Nets     *process.Nets  // may be nil
 	User     *process.User  // the user that tasks run as, or nil for the agent's user
 	Limits   process.Limits // apply to each process

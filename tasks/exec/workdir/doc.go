@@ -5,7 +5,7 @@
 // path when the attempt ends:
 //
 //	ROOT/TASK-ATTEMPT/           the work directory; also $HOME
-//	ROOT/TASK-ATTEMPT/.tmp/      $TMPDIR, which the task reaches by a shorter path (Shortcut)
+//	ROOT/TASK-ATTEMPT/.tmp/      $TMPDIR, which the task reaches by a shorter path (package shortcut)
 //	ROOT/TASK-ATTEMPT.out/       outputs, while they are collected
 //	ROOT/TASK-ATTEMPT.out.tree   outputs, while they are packed
 //	ROOT/TASK-ATTEMPT.elsewhere  a file with the path of a directory that the attempt made outside ROOT

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/account"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
@@ -198,3 +199,14 @@ func Mark(root string) string { return workdirName + "=" + root + string(filepat
 // ViewMark is like Mark, but matches the attempts that run in a View, whose SCAGENT_WORKDIR may be
 // outside root.
 func ViewMark(root string) string { return markName + "=" + root + string(filepath.Separator) }
+
+// NewShortcut returns the value of Config.Shortcut for attempts in root, an absolute path.
+func NewShortcut(root string) *shortcut.Links { return shortcut.New(root) }
+
+// useShortcut gives d its link, which a spare directory keeps for its next attempt. s may be nil.
+func (d *Dir) useShortcut(s *shortcut.Links) {
+	d.link = s.Link(d.base, d.link)
+	if d.spare != nil {
+		d.spare.dir.link = d.link
+	}
+}

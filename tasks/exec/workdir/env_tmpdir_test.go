@@ -14,10 +14,11 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
 )
 
 // shortTmp runs an attempt below root, and returns its TMPDIR. The attempt makes a socket there.
-func shortTmp(t *testing.T, root string, s *workdir.Shortcut) (tmp string) {
+func shortTmp(t *testing.T, root string, s *shortcut.Links) (tmp string) {
 	t.Helper()
 	cfg := workdir.Config{Root: root, Shortcut: s}
 	out := workdir.Run(t.Context(), &cfg, attempt(&tasks.Task{}, nil), func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
@@ -61,7 +62,7 @@ func longRoot(t *testing.T) string {
 func TestTmpdirLeavesRoomForSockets(t *testing.T) {
 	root := longRoot(t)
 	s := workdir.NewShortcut(root)
-	dir := workdir.ShortcutPath(root)
+	dir := shortcut.Dir(root)
 	for range 2 {
 		if tmp := shortTmp(t, root, s); !strings.HasPrefix(tmp, dir+"/") {
 			t.Errorf("TMPDIR is %s, want it in %s", tmp, dir)
@@ -89,7 +90,7 @@ func TestRemovedShortcutIsReplaced(t *testing.T) {
 	root := longRoot(t)
 	s := workdir.NewShortcut(root)
 	shortTmp(t, root, s)
-	dir := workdir.ShortcutPath(root)
+	dir := shortcut.Dir(root)
 	theirs := t.TempDir()
 	for name, change := range map[string]func() error{
 		"nothing":               func() error { return nil },
@@ -122,7 +123,7 @@ func TestShortcutOfAnotherUserIsNotUsed(t *testing.T) {
 	root := os.Getenv("ARG")
 	if root == "" {
 		root = filepath.Join(os.TempDir(), "scagent-test-"+rand.Text())
-		dir := workdir.ShortcutPath(root)
+		dir := shortcut.Dir(root)
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/mountpoint"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
@@ -54,7 +55,7 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 	return &Projects{
 		root:            root,
 		user:            u,
-		private:         append([]string{root, shortcutPath(root)}, private...),
+		private:         append([]string{root, shortcut.Dir(root)}, private...),
 		timesShowWrites: sync.OnceValue(func() bool { return changes.TimesShowWrites(root) }),
 		canProtect:      sync.OnceValue(func() bool { return sandbox.ProbeProtection() == nil }),
 		probes:          map[[2]string]pathProbe{},

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
 )
 
 // elsewhere is the suffix of the file in which Elsewhere stores a path.
@@ -50,10 +51,10 @@ func (d *Dir) Remove() error {
 	return errors.Join(err, taskfs.RemoveAll(d.path))
 }
 
-// RemoveRoot removes root with all work directories in and beside it, the links of its Shortcut, and the
+// RemoveRoot removes root with all work directories in and beside it, the links of its shortcut, and the
 // paths that Elsewhere recorded. It stops when ctx ends. No process may use the directories any more.
 func RemoveRoot(ctx context.Context, root string) error {
-	taskfs.RemoveAll(shortcutPath(root)) // fails only if another user has the name, and then there are no links
+	taskfs.RemoveAll(shortcut.Dir(root)) // fails only if another user has the name, and then there are no links
 	st, err := os.Lstat(root)
 	if err != nil || !st.IsDir() {
 		return taskfs.RemoveAll(root)

@@ -27,7 +27,7 @@ type Dir struct {
 	user *int          // the uid that Give made the owner, or nil for the agent's user
 	ran  *process.Spec // the program that Run has run, or nil
 	cfg  *Config       // the Config that Run was called with
-	link string        // the Shortcut link that points to base or to a view's scratch directory, or ""
+	link string        // the shortcut that points to base or to a view's scratch directory, or ""
 
 	carrier    *carrier         // nil unless the task has a checkpoint
 	placed     placedInputs     // the inputs' original state, recorded by Place

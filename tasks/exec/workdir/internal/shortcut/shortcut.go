@@ -1,4 +1,11 @@
-package workdir
+// Package shortcut gives TMPDIR a short path, because programs create Unix sockets there, and a
+// socket's path is limited to 107 bytes. While an attempt runs, a symbolic link points to its directory:
+//
+//	/tmp/scagent-tXXXXXXX/1  a link to ROOT/TASK-ATTEMPT
+//
+// A spare directory keeps its link between attempts. No other user can change the links.
+// workdir.RemoveRoot removes them, even after a crash.
+package shortcut
 
 import (
 	"crypto/sha256"
@@ -13,14 +20,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
-// Shortcut gives TMPDIR a short path, because programs create Unix sockets there, and a socket's
-// path is limited to 107 bytes. While an attempt runs, a symbolic link points to its directory:
-//
-//	/tmp/scagent-tXXXXXXX/1  a link to ROOT/TASK-ATTEMPT
-//
-// A spare directory keeps its link between attempts. No other user can change the links. RemoveRoot
-// removes them, even after a crash.
-type Shortcut struct {
+// Links makes the links for one root. It is safe for concurrent use. A nil *Links makes none.
+type Links struct {
 	path string // constant
 
 	// mu guards the fields below. It is held while the directory is checked or made.
@@ -29,27 +30,19 @@ type Shortcut struct {
 	last int      // the number of the newest link
 }
 
-// NewShortcut returns a Shortcut for attempts in root, an absolute path. It makes nothing on disk.
-func NewShortcut(root string) *Shortcut { return &Shortcut{path: shortcutPath(root)} }
+// New returns the Links for attempts in root, an absolute path. It makes nothing on disk.
+func New(root string) *Links { return &Links{path: Dir(root)} }
 
-// shortcutPath returns the directory that contains the links. The "t" distinguishes it from
+// Dir returns the directory that contains the links. The "t" distinguishes it from
 // scagent's socket directories, which have a user id in that position.
-func shortcutPath(root string) string {
+func Dir(root string) string {
 	sum := sha256.Sum256([]byte(root))
 	return "/tmp/scagent-t" + base32.StdEncoding.EncodeToString(sum[:])[:7]
 }
 
-// useShortcut gives d its link, which a spare directory keeps for its next attempt. s may be nil.
-func (d *Dir) useShortcut(s *Shortcut) {
-	d.link = s.link(d.base, d.link)
-	if d.spare != nil {
-		d.spare.dir.link = d.link
-	}
-}
-
-// link returns a symbolic link that points to the directory to. It reuses the link old if that
+// Link returns a symbolic link that points to the directory to. It reuses the link old if that
 // still points there, and otherwise creates a new one. It returns "" if no link can be made.
-func (s *Shortcut) link(to, old string) string {
+func (s *Links) Link(to, old string) string {
 	if s == nil || runtime.GOOS == "windows" {
 		return ""
 	}
@@ -75,7 +68,7 @@ func (s *Shortcut) link(to, old string) string {
 // open creates the directory for the links, unless the one that it created earlier is still there.
 // It has to check, because another user could take the name after /tmp is cleaned. It locks the
 // directory, because systemd-tmpfiles(8) removes old directories that aren't locked.
-func (s *Shortcut) open() error {
+func (s *Links) open() error {
 	if s.dir != nil {
 		made, err := s.dir.Stat()
 		there, err2 := os.Lstat(s.path)
