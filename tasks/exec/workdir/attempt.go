@@ -106,7 +106,7 @@ func runClaimed(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir
 	if RunsInProject(a.Task) {
 		return RunIn(ctx, cfg, a, View{Sub: ProjectName}, do)
 	}
-	if keepsModulesInTmp(a.Task) {
+	if opaque.IsOfPythonPackage(a.Task) { // it writes the caller's modules to TMPDIR, which must be outside
 		return RunIn(ctx, cfg, a, View{}, do)
 	}
 
@@ -141,10 +141,6 @@ func runClaimed(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir
 }
 
 func hasEnvironment(t *tasks.Task) bool { return t.Setup != nil || t.Image != nil }
-
-// keepsModulesInTmp reports whether a task comes from scagent's Python package. That package writes
-// the caller's modules to TMPDIR, so TMPDIR must be outside the work directory.
-func keepsModulesInTmp(t *tasks.Task) bool { return opaque.IsOfPythonPackage(t) }
 
 // mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
 func mayUseSpare(t *tasks.Task) bool { return !hasInputs(t) && leavesNoDirectory(t) }

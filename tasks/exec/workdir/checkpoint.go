@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // copyPauses are the pauses before retrying a copy of the checkpoint that failed because the
@@ -23,14 +24,20 @@ var copyPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 15 * time.Sec
 // just changed (snapshot.isQuiet).
 const maxQuietWait = 5 * time.Second
 
-// RunAndCollect calls do, which runs programs with copies of s, and adds the task's outputs to its
+// RunAndCollect calls run, which runs programs with copies of s, and adds the task's outputs to its
 // outcome. If the task has a checkpoint, it first restores the saved checkpoint into d. It then
 // saves copies at intervals, and once more at the end unless the attempt succeeds.
 //
 // In an overlay, d is the upper layer, so the copies don't include files that only the setup has
 // written. Those files reappear in every attempt, even if an earlier attempt deleted them.
-func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
-	do = notingFailure(ctx, do)
+func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
+	do := func() tasks.Outcome {
+		out := run()
+		if out.Code != tasks.OK {
+			budget.NoteFailure(ctx) // measure the free disk space while the program's files still exist
+		}
+		return out
+	}
 
 	spec := a.Task.Checkpoint
 	if spec == nil {

@@ -203,7 +203,10 @@ func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 
 	s := snapshot{at: time.Now()}
 	for _, name := range outermost(tops) {
-		err := c.add(ctx, &s, name)
+		err := c.walk(ctx, name, func(f scannedFile, err error) error {
+			s.files = append(s.files, f)
+			return err
+		})
 		if errors.Is(err, fs.ErrNotExist) {
 			err = &beingWrittenError{name}
 		}
@@ -220,14 +223,6 @@ func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 		}
 	}
 	return s, nil
-}
-
-// add adds a file, a link, or a directory with everything in it.
-func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string) error {
-	return c.walk(ctx, name, func(f scannedFile, err error) error {
-		s.files = append(s.files, f)
-		return err
-	})
 }
 
 // walk calls visit for name and everything below it, until visit returns an error. It skips pipes,

@@ -103,7 +103,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	env = d.cfg.withHostEnv(env, a)
 
 	if t := a.Task.Terminal; t != nil && t.Type != "" {
-		env = slices.DeleteFunc(env, func(entry string) bool { return strings.HasPrefix(entry, "TERM=") })
+		env = slices.DeleteFunc(env, isEntryOf("TERM"))
 		set("TERM", t.Type)
 	}
 
@@ -208,5 +208,12 @@ func (d *Dir) useShortcut(s *shortcut.Links) {
 	d.link = s.Link(d.base, d.link)
 	if d.spare != nil {
 		d.spare.dir.link = d.link
+	}
+}
+
+// isEntryOf returns a function that reports whether an entry of an environment sets a variable.
+func isEntryOf(name string) func(entry string) bool {
+	return func(entry string) bool {
+		return len(entry) > len(name) && entry[len(name)] == '=' && entry[:len(name)] == name
 	}
 }

@@ -28,17 +28,13 @@ func (c *Config) HostEnv() (env []string) {
 
 // withHostEnv lays HostEnv over the defaults in env. It omits the variables that the task or its resources set.
 func (c *Config) withHostEnv(env []string, a *tasks.Attempt) []string {
-	if len(c.Env) == 0 {
-		return env
-	}
-
 	for _, entry := range c.HostEnv() {
 		name, _, _ := strings.Cut(entry, "=")
 		if HasVariable(a.Task.Env, name) || HasVariable(a.Env, name) {
 			continue
 		}
 
-		env = slices.DeleteFunc(env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
+		env = slices.DeleteFunc(env, isEntryOf(name))
 		env = append(env, entry)
 	}
 	return env

@@ -42,12 +42,6 @@ func errMissing(name string, v inherited.Variables) error {
 	return process.BadInput("the command uses $%s, which tasks don't inherit; hint: send it with -secret-env %[1]s, or with -env %[1]s", name)
 }
 
-func isEntryOf(name string) func(entry string) bool {
-	return func(entry string) bool {
-		return len(entry) > len(name) && entry[len(name)] == '=' && entry[:len(name)] == name
-	}
-}
-
 // NoteMissingVariables records in out which of the submitter's variables the task didn't get.
 func (d *Dir) NoteMissingVariables(out *tasks.Outcome) {
 	if d.missingVariables != "" {

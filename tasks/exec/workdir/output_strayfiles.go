@@ -211,7 +211,7 @@ func (w *strayWatch) findNamed(view *os.Root) string {
 		// Skip directories that already existed, since other programs write to them too.
 		// firstWritten skips other users' files for the same reason.
 		after, err := view.Lstat(inTop(p.path))
-		if err != nil || p.before != nil && (after.IsDir() || isSameVersion(p.before, after)) {
+		if err != nil || p.before != nil && (after.IsDir() || changes.StampOf(p.before).IsSameVersion(changes.StampOf(after))) {
 			continue
 		}
 
@@ -303,10 +303,6 @@ func (w *strayWatch) isWritten(info fs.FileInfo) bool {
 func (w *strayWatch) isOfImage(name string, info fs.FileInfo) bool {
 	below := statInLayers(w.layers, name)
 	return below != nil && below.ModTime().Equal(info.ModTime())
-}
-
-func isSameVersion(a, b fs.FileInfo) bool {
-	return changes.StampOf(a).IsSameVersion(changes.StampOf(b))
 }
 
 // inTop converts an absolute path to a name relative to an os.Root for "/".

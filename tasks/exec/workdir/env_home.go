@@ -14,6 +14,16 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
+// ProjectName is the name of the work directory below HOME, for a task with a home of its own.
+const ProjectName = "project"
+
+// RunsInProject reports whether a task's work directory is the subdirectory ProjectName of its
+// HOME. That is so with a project, and with Task.OwnHome unless the task has a git clone, which is
+// below HOME anyway, or an image, which has its own home.
+func RunsInProject(t *tasks.Task) bool {
+	return t.Project != nil || t.OwnHome && t.URL == "" && t.Image == nil
+}
+
 // homeOf returns the value of HOME for a task.
 func (d *Dir) homeOf(t *tasks.Task) (string, error) {
 	if !t.HostHome || d.isOfSetup() {
@@ -97,7 +107,7 @@ func (d *Dir) contains(t *tasks.Task, path string) bool {
 // findProgram looks up name in the PATH of env, and returns the first match. It returns name itself
 // if there is none.
 func findProgram(name string, env []string) string {
-	i := slices.IndexFunc(env, func(entry string) bool { return strings.HasPrefix(entry, "PATH=") })
+	i := slices.IndexFunc(env, isEntryOf("PATH"))
 	if i < 0 || filepath.Base(name) != name {
 		return name
 	}
