@@ -9,7 +9,6 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/versions"
 )
@@ -21,18 +20,9 @@ type masterContents struct {
 	term *keeper.Term // set only in the keepers' pool member
 }
 
-func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content) error {
-	if master.FetchesOwnValue(ctx) {
-		ctx = blob.AsValue(ctx)
-	}
-	if master.FetchesFinalValue(ctx) && m.term == nil { // the keepers compare their copies by hash
-		ctx = blob.WithoutHash(ctx)
-	}
-
-	if master.NeedsTrustedSender(ctx) {
-		return m.ReceiveTrusted(ctx, node, c)
-	}
-	return m.Receive(ctx, node, c)
+func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content, how blob.Wishes) error {
+	how.SkipsHash = how.SkipsHash && m.term == nil // the keepers compare their copies by hash
+	return m.Receive(ctx, node, c, how)
 }
 
 func (m masterContents) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
@@ -60,9 +50,10 @@ func (m masterContents) Settle()                               { m.Blobs.Settle(
 
 func (m masterContents) FreeBytes() int64 { return m.Blobs.FreeDiskBytes() }
 
-func (m masterContents) NoteVersion(j versions.Job)    { m.Blobs.NoteVersion(j) }
-func (m masterContents) EndUploads(hashes []string)    { m.Blobs.EndUploads(hashes) }
-func (m masterContents) DropSuperseded(j versions.Job) { m.Blobs.DropSuperseded(j) }
+func (m masterContents) NoteVersion(j versions.Job)     { m.Blobs.NoteVersion(j) }
+func (m masterContents) EvictWhenUnused(names []string) { m.Blobs.EvictWhenUnused(names) }
+func (m masterContents) EndUploads(hashes []string)     { m.Blobs.EndUploads(hashes) }
+func (m masterContents) DropSuperseded(j versions.Job)  { m.Blobs.DropSuperseded(j) }
 
 func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, error) {
 	hash, size, err := m.Blobs.Take(ctx, bytes.NewReader(b), int64(len(b)))
@@ -70,6 +61,6 @@ func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, erro
 }
 
 func (m masterContents) OpenBlob(hash string) (io.ReadCloser, error) {
-	f, _, err := m.Blobs.Get(hash)
+	f, _, err := m.Blobs.Open(hash)
 	return f, err
 }

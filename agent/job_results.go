@@ -260,6 +260,18 @@ func (c jobContents) PutBlob(ctx context.Context, r io.Reader) (string, int64, e
 	return c.a.PutBlob(ctx, r)
 }
 
+func (c jobContents) PutCachedBlob(ctx context.Context, r io.Reader) (string, int64, error) {
+	return c.a.service.PutCachedBlob(ctx, r)
+}
+
+func (c jobContents) PutBlobAgain(ctx context.Context, hash string) (int64, error) {
+	return c.a.service.PutBlobAgain(ctx, hash)
+}
+
+func (c jobContents) PutManifest(ctx context.Context, manifest []byte) (string, int64, error) {
+	return c.a.service.PutManifest(ctx, manifest)
+}
+
 func (c jobContents) DropBlob(_ context.Context, hash string) error {
 	c.a.DropBlob(hash)
 	return nil

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"io"
 	"iter"
 	"math"
 	"net"
@@ -134,7 +135,10 @@ func (a *Agent) hostConfig() *host.Config {
 		Budget:    a.budget,
 		Fallbacks: a.contents.Fallbacks,
 
-		Submitters:   a.contents,
+		Submitters: a.contents,
+		Follow: func(ctx context.Context, tree string) (io.ReadCloser, error) {
+			return a.contents.Blobs.Follow(ctx, tree)
+		},
 		OpenSnapshot: func(master, listing string) lazyfs.Source { return a.contents.OpenSnapshot(master, listing) },
 	}
 }

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -184,6 +186,17 @@ func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size i
 func (c *Client) PutBlobAgain(ctx context.Context, hash string) (size int64, err error) {
 	out, err := ask[api.Blob](ctx, c, http.MethodPost, "/v1/blobs/"+hash, nil, nil)
 	return out.Size, err
+}
+
+// PutManifest is for scagent's own commands. It stores the manifest of a directory whose files were
+// uploaded in packs, and returns a name that tasks can use for its tree. DropBlob of that name also
+// undoes the uploads of the packs. The error is errors.ErrUnsupported if the agent needs a plain tree.
+func (c *Client) PutManifest(ctx context.Context, manifest []byte) (tree string, size int64, err error) {
+	out, err := ask[api.Blob](ctx, c, http.MethodPut, "/v1/manifests", nil, upload{bytes.NewReader(manifest), int64(len(manifest))})
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == api.CodeNotFound || err == nil && out.Blob == "" {
+		return "", 0, errors.ErrUnsupported
+	}
+	return out.Blob, out.Size, err
 }
 
 // DropBlob undoes one PutBlob, so that the agent removes the blob once the last task that uses it

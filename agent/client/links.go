@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
 )
 
 // A client that has the same rights as its agent, and is on the same file system, can share a file
@@ -24,23 +25,28 @@ var errNoLink = errors.New("the agent cannot share this file")
 // data. The parameter to is the file's path. The caller must not modify the file. LinkBlob needs
 // the agent's rights and file system; if it fails, use GetBlob.
 func (c *Client) LinkBlob(ctx context.Context, hash, to string) error {
-	resp, err := c.do(ctx, http.MethodHead, "/v1/blobs/"+hash, nil, nil)
-	if err != nil {
-		return err
-	}
-	resp.Body.Close()
-
-	from := resp.Header.Get(api.FileHeader)
-	if !strings.HasPrefix(filepath.Base(from), hash) {
-		return errNoLink
-	}
-
-	readable, err := os.Open(from)
+	readable, err := c.OpenBlobFile(ctx, hash)
 	if err != nil {
 		return err
 	}
 	readable.Close()
-	return os.Link(from, to)
+	return os.Link(readable.Name(), to)
+}
+
+// OpenBlobFile opens the file in which the agent stores a blob, so that the system can copy or clone
+// it. It needs the agent's rights and host; if it fails, use GetBlob.
+func (c *Client) OpenBlobFile(ctx context.Context, hash string) (*os.File, error) {
+	resp, err := c.do(ctx, http.MethodHead, "/v1/blobs/"+hash, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	resp.Body.Close()
+
+	from := resp.Header.Get(api.FileHeader)
+	if !tasks.IsHash(hash) || !strings.HasPrefix(filepath.Base(from), hash) {
+		return nil, errNoLink
+	}
+	return os.Open(from)
 }
 
 // PutLinkedBlob stores the file at path as a blob by creating a hard link, which avoids copying the

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"context"
 	"crypto/sha256"
 	"slices"
 
@@ -59,20 +58,14 @@ func (k *resultKin) addBases(inputs []tasks.Input, tree *tasks.Content) {
 	}
 }
 
-// addTo adds the bases to the context for downloading f. A project's files are downloaded as
-// differences on any link, and other files only on slow links.
-func (k *resultKin) addTo(ctx context.Context, f *tasks.OutputFile) context.Context {
-	isOfProject := k.family != ""
-	if !isOfProject && len(k.bases) == 0 {
-		return ctx
+// of returns the relatives of f. A project's files are downloaded as differences on any link, and
+// other files only on slow links.
+func (k *resultKin) of(f *tasks.OutputFile) blob.Kin {
+	return blob.Kin{
+		Bases:     append([]blob.Member{}, k.bases...), // not nil
+		Name:      project.ResultName(f),
+		OnAnyLink: k.family != "" || k.isLinkSlow && len(k.bases) > 0,
 	}
-
-	return blob.WithKin(ctx, blob.Kin{
-		Family:         k.family,
-		Bases:          append([]blob.Member{}, k.bases...), // not nil
-		Name:           project.ResultName(f),
-		OnlyOnSlowLink: !isOfProject && !k.isLinkSlow,
-	})
 }
 
 // resultsKey returns the key in Config.Hints that stands for the latest results of a project. The

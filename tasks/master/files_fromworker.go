@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -321,10 +322,6 @@ type measuredContents interface {
 // hashes. For a durable task it also syncs them to disk. It may be called again after an error, and
 // doesn't download the files again if only the sync failed.
 func (f *outputFetch) storeFiles(ctx context.Context) error {
-	if f.isOwnValue {
-		ctx = context.WithValue(ctx, ownValueKey{}, ownValue{isOfGroup: isGroup(f.spec)})
-	}
-
 	if f.unsynced == nil {
 		files := slices.Clone(f.outcome.Outputs)
 		if err := f.fetchIfRoom(ctx, files); err != nil {
@@ -344,25 +341,10 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 	return nil
 }
 
-type ownValueKey struct{}
-
-type ownValue struct{ isOfGroup bool }
-
 func isGroup(spec []byte) bool {
 	what, err := wire.DecodeTask(spec)
 	return err == nil && opaque.IsGroup(&what)
 }
-
-// FetchesFinalValue is like FetchesOwnValue, but also requires that no later task can refer to the
-// value. That is true for the calls in a group, because they have no futures.
-func FetchesFinalValue(ctx context.Context) bool {
-	v, _ := ctx.Value(ownValueKey{}).(ownValue)
-	return v.isOfGroup
-}
-
-// FetchesOwnValue reports whether ctx belongs to a Contents.Fetch of a return value that is removed
-// right after use, and is never synced.
-func FetchesOwnValue(ctx context.Context) bool { return ctx.Value(ownValueKey{}) != nil }
 
 // fileContents returns the contents of the files that are stored as blobs rather than inline.
 func fileContents(files []tasks.OutputFile) (cs []*tasks.Content) {
@@ -405,13 +387,14 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 		defer func() { <-places }()
 
 		name := files[i].Blob
-		if err := f.w.m.cfg.Contents.Fetch(f.contextFor(ctx, &files[i]), f.w.ID, &files[i].Content); err != nil {
+		how := f.wishesFor(&files[i])
+		if err := f.w.m.cfg.Contents.Fetch(ctx, f.w.ID, &files[i].Content, how); err != nil {
 			err = fmt.Errorf("output %q: %w", files[i].Name, err)
 			firstErr.CompareAndSwap(nil, &err)
 			return
 		}
 
-		if !FetchesFinalValue(ctx) {
+		if !how.SkipsHash {
 			f.noteResultHeld(name, &files[i].Content)
 		}
 		fetched[i] = true
@@ -450,7 +433,8 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 	return *err
 }
 
-// contextFor returns the context for the transfer of a file.
-func (f *outputFetch) contextFor(ctx context.Context, file *tasks.OutputFile) context.Context {
-	return f.withTrust(f.kin.addTo(ctx, file), file)
+// wishesFor says how to download a file. No later task can refer to the value of a call in a group,
+// because such calls have no futures.
+func (f *outputFetch) wishesFor(file *tasks.OutputFile) blob.Wishes {
+	return blob.Wishes{Kin: f.kin.of(file), IsValue: f.isOwnValue, SkipsHash: f.isOwnValue && isGroup(f.spec), NeedsTrust: f.needsTrust(file)}
 }

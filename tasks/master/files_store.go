@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // Contents stores the input and output files that tasks refer to by hash.
@@ -14,7 +15,7 @@ import (
 // they must not call the Master.
 type Contents interface {
 	// Fetch downloads content from a worker to this node, and protects it as Hold does.
-	Fetch(ctx context.Context, node string, c *tasks.Content) error
+	Fetch(ctx context.Context, node string, c *tasks.Content, how blob.Wishes) error
 	// Load returns content that Fetch has copied to this node.
 	Load(c *tasks.Content) ([]byte, error)
 	// Sync writes content durably to disk. It is called for content that a task in the journal
@@ -46,17 +47,19 @@ type NoContents struct{}
 
 var errNoContents = errors.New("this agent doesn't store files")
 
-func (NoContents) Fetch(context.Context, string, *tasks.Content) error { return errNoContents }
-func (NoContents) Load(*tasks.Content) ([]byte, error)                 { return nil, errNoContents }
-func (NoContents) Sync(*tasks.Content) error                           { return nil }
-func (NoContents) Progress(*tasks.Content) string                      { return "" }
-func (NoContents) Hold(*tasks.Content)                                 {}
-func (NoContents) Release(*tasks.Content)                              {}
-func (NoContents) Discard(*tasks.Content)                              {}
-func (NoContents) Gone(tasks.Content) bool                             { return false }
-func (NoContents) Full(error) bool                                     { return false }
-func (NoContents) Reclaim(int64) int64                                 { return 0 }
-func (NoContents) Settle()                                             {}
+func (NoContents) Fetch(context.Context, string, *tasks.Content, blob.Wishes) error {
+	return errNoContents
+}
+func (NoContents) Load(*tasks.Content) ([]byte, error) { return nil, errNoContents }
+func (NoContents) Sync(*tasks.Content) error           { return nil }
+func (NoContents) Progress(*tasks.Content) string      { return "" }
+func (NoContents) Hold(*tasks.Content)                 {}
+func (NoContents) Release(*tasks.Content)              {}
+func (NoContents) Discard(*tasks.Content)              {}
+func (NoContents) Gone(tasks.Content) bool             { return false }
+func (NoContents) Full(error) bool                     { return false }
+func (NoContents) Reclaim(int64) int64                 { return 0 }
+func (NoContents) Settle()                             {}
 
 // contents returns all blobs that t refers to: its inputs, its program, its setup and its image.
 func contents(t *tasks.Task) []*tasks.Content {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // fakeContents is a Contents whose methods a test can replace one by one.
@@ -26,13 +27,15 @@ func contentsOf(cfg *Config) *fakeContents {
 	}
 
 	var none NoContents
-	f := &fakeContents{fetch: none.Fetch, sync: none.Sync, hold: none.Hold, release: none.Release, gone: none.Gone, full: none.Full, reclaim: none.Reclaim}
+	f := &fakeContents{fetch: func(ctx context.Context, node string, c *tasks.Content) error {
+		return none.Fetch(ctx, node, c, blob.Wishes{})
+	}, sync: none.Sync, hold: none.Hold, release: none.Release, gone: none.Gone, full: none.Full, reclaim: none.Reclaim}
 	f.discard = f.Release
 	cfg.Contents = f
 	return f
 }
 
-func (f *fakeContents) Fetch(ctx context.Context, node string, c *tasks.Content) error {
+func (f *fakeContents) Fetch(ctx context.Context, node string, c *tasks.Content, _ blob.Wishes) error {
 	return f.fetch(ctx, node, c)
 }
 func (f *fakeContents) Sync(c *tasks.Content) error { return f.sync(c) }

@@ -115,6 +115,9 @@ func (singleRecords) retain(r *Run) {
 	}
 
 	e.Project = r.endedProjectJobLocked()
+	if r.extra != nil {
+		e.Trees = r.extra.trees
+	}
 	m.retention.Add(e, len(r.followers) > 0)
 	if e.Project != nil {
 		m.retention.ProjectJobEnded(e)

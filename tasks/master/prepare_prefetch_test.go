@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 
@@ -29,7 +30,7 @@ func (c *slowCache) Settle()              {}
 func (c *slowCache) CacheBytes() int64    { return 1 << 40 }
 func (c *slowCache) FreeBytes() int64     { return 1 << 40 }
 
-func (c *slowCache) open(_ context.Context, _ string, content *tasks.Content) (io.ReadCloser, error) {
+func (c *slowCache) open(_ context.Context, _ string, content *tasks.Content, _ blob.Kin) (io.ReadCloser, error) {
 	if !c.Has(content.Blob) {
 		time.Sleep(time.Second)
 		c.blobs.Store(content.Blob, true)
@@ -130,9 +131,9 @@ func TestWorkerFetchesNoInputsOfRefusedTask(t *testing.T) {
 		var opened sync.Map
 		b.addWithCache("w1", readAndWork, func(cfg *running.Config) {
 			open := cfg.Open
-			cfg.Open = func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
+			cfg.Open = func(ctx context.Context, node string, c *tasks.Content, _ blob.Kin) (io.ReadCloser, error) {
 				opened.Store(c.Blob, true)
-				return open(ctx, node, c)
+				return open(ctx, node, c, blob.Kin{})
 			}
 			cfg.Check = func(t *tasks.Task) error {
 				if t.Inputs[0].Blob == hash('2') {

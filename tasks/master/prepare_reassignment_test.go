@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 
@@ -28,7 +29,7 @@ func (c *pacedCache) Arrived(hash string) int64 {
 	return int64(10 << 20 * float64(time.Since(began.(time.Time))) / float64(c.takes.Load()))
 }
 
-func (c *pacedCache) open(ctx context.Context, _ string, content *tasks.Content) (io.ReadCloser, error) {
+func (c *pacedCache) open(ctx context.Context, _ string, content *tasks.Content, _ blob.Kin) (io.ReadCloser, error) {
 	if !c.Has(content.Blob) {
 		c.began.Store(content.Blob, time.Now())
 		defer c.began.Delete(content.Blob)

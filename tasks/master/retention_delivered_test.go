@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 
@@ -21,7 +22,7 @@ type valueDisk struct {
 	values atomic.Int32
 }
 
-func (d *valueDisk) Fetch(context.Context, string, *tasks.Content) error {
+func (d *valueDisk) Fetch(context.Context, string, *tasks.Content, blob.Wishes) error {
 	if d.values.Add(1) > d.room {
 		d.values.Add(-1)
 		return io.ErrShortWrite

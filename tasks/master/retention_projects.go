@@ -1,12 +1,15 @@
 package master
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // This file tells the retention which runs are versions of a project, so that later ones can
@@ -29,6 +32,16 @@ func newProjectJob(what *tasks.Task, o *tasks.Options, began time.Time) *retenti
 func (r *Run) noteProjectLocked(what *tasks.Task, queuedAt time.Time) {
 	if what.Project != nil && r.durable && !r.FromInputs() {
 		r.allocExtraLocked().project = newProjectJob(what, r.Options, queuedAt)
+	}
+}
+
+// noteTreesLocked remembers the input directories of a task of r that will stay in the cache, so
+// that forgetting the job can remove them. The tasks of a job share these.
+func (r *Run) noteTreesLocked(what *tasks.Task) {
+	for _, tree := range []*tasks.Content{what.Tree, cmp.Or(what.Setup, &tasks.Setup{}).Tree} {
+		if tree != nil && filetree.IsTreeName(tree.Blob) && !slices.Contains(r.allocExtraLocked().trees, tree.Blob) {
+			r.extra.trees = append(r.extra.trees, tree.Blob)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -61,20 +60,11 @@ func (t *task) findsNoTrustedWorker() bool {
 	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
 }
 
-type trustedSenderKey struct{}
-
-// withTrust marks the context for downloading file if the sender must be trusted, see
-// NeedsTrustedSender. With a trusted target, that applies to all files. With Outcome.TrustedWorker,
-// it applies to trees, which contain file names, and to files that may be pickles.
-func (f *outputFetch) withTrust(ctx context.Context, file *tasks.OutputFile) context.Context {
+// needsTrust reports whether the sender of file must prove its rights again. That is because files use
+// a separate connection, and a worker token can create a certificate for any id. With a trusted target,
+// it applies to all files. With Outcome.TrustedWorker, it applies to trees, which contain file names,
+// and to files that may be pickles.
+func (f *outputFetch) needsTrust(file *tasks.OutputFile) bool {
 	isInterpreted := file.Mode == tasks.TreeMode || f.t.Class.Kind() == tasks.Python
-	if isInterpreted && f.outcome.TrustedWorker || f.t.Class.Trusted() {
-		return context.WithValue(ctx, trustedSenderKey{}, true)
-	}
-	return ctx
+	return isInterpreted && f.outcome.TrustedWorker || f.t.Class.Trusted()
 }
-
-// NeedsTrustedSender reports whether the sender must prove its rights again for the Contents.Fetch
-// call with this context. This is needed because files use a separate connection, and a worker
-// token can create a certificate for any id.
-func NeedsTrustedSender(ctx context.Context) bool { return ctx.Value(trustedSenderKey{}) != nil }

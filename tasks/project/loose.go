@@ -6,10 +6,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A large result of one job is usually part of the next job's project. Both hosts already store it
-// as a blob, and packing it into a part would make them copy and hash it again. So the submitter
-// may leave such a file out of the parts, and send it as an input under its own name. We call it a
-// loose file. Its position tells it from the task's other inputs: it comes between two parts.
+// Release 12 leaves the large results of earlier jobs out of a project's parts, and sends each as an
+// input under its own name. We call it a loose file. Its position tells it from the task's other
+// inputs: it comes between two parts. Stored jobs have such files too.
 
 // MinLooseBytes is the size from which a file is worth a blob of its own.
 const MinLooseBytes = 1 << 20

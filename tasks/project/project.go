@@ -1,16 +1,13 @@
 // Package project defines the conventions that the submitter and the worker share for a
 // tasks.Project, the directory that -project copies to workers.
 //
-// A project's files are stored in a few tree archives, called parts, and package listing makes sure
-// that only their new files are transferred. Each part is an input of the task with a reserved
-// name. Together the parts list the entries in the order of [Compare], without hard links. So an
-// edit changes only one part, and a worker can find a file without reading the other parts. The
-// task's other inputs override entries of the same name in the parts. Large results of earlier jobs
-// may stay outside the parts (loose.go).
+// A project's files are stored in a tree, which is an input of the task with a reserved name. Unless
+// the project is small, the tree has a manifest (filetree.Manifest), so only new files are stored
+// and transferred. It lists the entries in the order of [Compare], without hard links. The task's
+// other inputs override entries of the same name.
 //
-// Because the files are packed, the journal, the keepers and the caches handle only a few blobs per
-// job, however many files it has. Listings affect only the transfer: the receiver rebuilds the same
-// parts and checks their hashes.
+// A task may have several such trees, called parts, which continue each other. That is how a setup
+// gets a project. Jobs from release 12 always have parts, and may have loose files too (loose.go).
 //
 // The result is a tree with the new and changed entries. It begins with a tree.Former for each
 // uploaded entry that the task has replaced or removed, so the receiver needs no record of what it

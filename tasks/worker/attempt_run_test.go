@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -75,7 +76,7 @@ func TestStopWhileFetchingStdin(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inRig(t, 1, func(cfg *Config) {
-				cfg.Open = func(ctx context.Context, _ string, _ *tasks.Content) (io.ReadCloser, error) {
+				cfg.Open = func(ctx context.Context, _ string, _ *tasks.Content, _ blob.Kin) (io.ReadCloser, error) {
 					<-ctx.Done()
 					return nil, context.Cause(ctx)
 				}

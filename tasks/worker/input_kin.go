@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"context"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -9,35 +8,26 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// withKin returns the context for downloading the input c. If c is a part or a loose file of t's
-// project, the context lets the download reuse files from earlier versions of the project and from
-// their results.
-func withKin(ctx context.Context, t *tasks.Task, c *tasks.Content) context.Context {
-	if t.Project == nil {
-		return ctx
+// kinOf returns the relatives of the input c of t. The files of a project may reuse its earlier
+// versions and their results. Other inputs may reuse what came from the same master.
+func kinOf(t *tasks.Task, c *tasks.Content) (kin blob.Kin) {
+	isC := func(in tasks.Input) bool { return in.Blob == c.Blob }
+
+	inputs := t.Inputs
+	i := slices.IndexFunc(inputs, isC)
+	if i < 0 && t.Setup != nil {
+		inputs = t.Setup.Inputs
+		i = slices.IndexFunc(inputs, isC)
 	}
 
-	var parts []string
-	for _, part := range project.AllParts(t) {
-		parts = append(parts, part.Blob)
+	switch {
+	case i < 0:
+	case t.Project != nil && project.IsPart(inputs[i]):
+		kin = blob.Kin{Family: project.Family(t), OnAnyLink: true}
+	default:
+		kin.Name = inputs[i].Name
 	}
-	kin := blob.Kin{Family: project.Family(t), Siblings: parts}
-	for _, in := range project.LooseFiles(t.Inputs) {
-		kin.Siblings = append(kin.Siblings, in.Blob)
-		if in.Blob == c.Blob {
-			kin.Name = in.Name
-		}
-	}
-
-	if !slices.Contains(kin.Siblings, c.Blob) {
-		return ctx
-	}
-	return blob.WithKin(ctx, kin)
-}
-
-// kinOf returns withKin bound to t, in the form that package prefetch expects.
-func kinOf(t *tasks.Task) func(context.Context, *tasks.Content) context.Context {
-	return func(ctx context.Context, c *tasks.Content) context.Context { return withKin(ctx, t, c) }
+	return kin
 }
 
 // relateResults registers the result files of a project task with the blob store, so that

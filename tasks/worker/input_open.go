@@ -18,7 +18,7 @@ func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.Rea
 	}
 
 	before := w.linkOf(a)
-	r, err := w.fetch(withKin(ctx, a.task, c), a, c)
+	r, err := w.fetch(ctx, a, c)
 	if err == nil && c.Size == tasks.StreamSize && a.task.Terminal != nil {
 		return a.watchKeys(r), nil
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -24,7 +25,7 @@ func TestInputThatBreaksWithTheLinkIsNoFailureOfTheTask(t *testing.T) {
 			var giveUp chan struct{}
 			configure := func(cfg *Config) {
 				giveUp = make(chan struct{})
-				cfg.Open = func(context.Context, string, *tasks.Content) (io.ReadCloser, error) {
+				cfg.Open = func(context.Context, string, *tasks.Content, blob.Kin) (io.ReadCloser, error) {
 					<-giveUp
 					return nil, errors.New("connection refused")
 				}

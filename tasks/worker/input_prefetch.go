@@ -2,6 +2,7 @@ package worker
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
@@ -35,7 +36,7 @@ func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
 		return
 	}
 	if err := w.cfg.Check(&t); err == nil {
-		w.inputs.Want(k, prefetch.Announced, singleInputsOf(&t), kinOf(&t))
+		w.inputs.Want(k, prefetch.Announced, singleInputsOf(&t), func(c *tasks.Content) blob.Kin { return kinOf(&t, c) })
 	}
 }
 
@@ -68,7 +69,7 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 
 	if cs := singleInputsOf(a.task); len(cs) > 0 {
 		a.wantsInputs = true
-		w.inputs.Want(a.inputsKey(), u, cs, kinOf(a.task))
+		w.inputs.Want(a.inputsKey(), u, cs, func(c *tasks.Content) blob.Kin { return kinOf(a.task, c) })
 	}
 }
 

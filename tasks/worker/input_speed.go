@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
@@ -29,14 +30,14 @@ type downloads struct {
 
 // metered wraps open so that it measures the speed of its downloads.
 func (w *Worker) metered(open prefetch.OpenFunc) prefetch.OpenFunc {
-	return func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
+	return func(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error) {
 		if !w.lacks(c) {
-			return open(ctx, node, c)
+			return open(ctx, node, c, kin)
 		}
 
 		missing := c.Size - w.cfg.Cache.Arrived(c.Blob)
 		began := time.Now()
-		r, err := open(ctx, node, c)
+		r, err := open(ctx, node, c, kin)
 		if err == nil && missing > 0 {
 			w.speed.add(node, missing, time.Since(began))
 		}

@@ -53,12 +53,12 @@ type sample struct {
 func (w *Worker) fetch(ctx context.Context, a *attempt, c *tasks.Content) (io.ReadCloser, error) {
 	p := a.preparation // constant while the runner runs
 	if p == nil || !w.lacks(c) {
-		return w.cfg.Open(ctx, a.master, c)
+		return w.cfg.Open(ctx, a.master, c, kinOf(a.task, c))
 	}
 
 	r := p.beginWait(c)
 	w.gatherTemp(ctx, a, c)
-	content, err := w.cfg.Open(ctx, a.master, c)
+	content, err := w.cfg.Open(ctx, a.master, c, kinOf(a.task, c))
 	p.endWait(r, c)
 
 	if err == nil && ctx.Err() != nil { // the task may have moved at the last moment

@@ -7,6 +7,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Each running task uses some of the agent's file descriptors. With many slots and a low limit, a
@@ -64,6 +66,9 @@ func descriptorsOf(t *tasks.Task) int {
 		if project.IsPart(in) {
 			n++
 		}
+	}
+	if parts := project.AllParts(t); len(parts) > 0 && filetree.IsTreeName(parts[0].Blob) || t.Tree != nil && filetree.IsTreeName(t.Tree.Blob) {
+		n += blob.TreeDescriptors
 	}
 	return n + len(project.LooseFiles(t.Inputs))
 }

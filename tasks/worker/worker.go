@@ -131,7 +131,7 @@ type Config struct {
 
 	// Open opens a blob that a task refers to by hash, fetching it if necessary. node is the master
 	// that offered the task, though the data may come from another worker.
-	Open func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
+	Open func(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error)
 	// Cache is where Open stores the blobs that it has fetched. If it is set, inputs are prefetched
 	// before their attempts run. Default: none.
 	Cache prefetch.Cache

@@ -16,7 +16,7 @@ import (
 const module = "github.com/scagent/scagent/"
 
 // commonPackages import nothing of this module, and every package may import them.
-var commonPackages = []string{module + "tasks/observe/logs", module + "tasks/exec/errno", module + "membership/backoff"}
+var commonPackages = []string{module + "tasks/observe/logs", module + "tasks/exec/errno", module + "membership/backoff", module + "membership/wake"}
 
 // registryLibrary reads container images.
 const registryLibrary = "github.com/google/go-containerregistry/"
@@ -64,6 +64,7 @@ var rules = []struct {
 	{in: "tasks/observe", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/runner", module + "tasks/exec"}, because: "observers know nothing of what they observe"},
 	{in: "tasks/observe/logs", no: []string{module}, because: "every package may import the log"},
 	{in: "tasks/exec/errno", no: []string{module}, because: "every package may import it"},
+	{in: "membership/wake", no: []string{module}, because: "every package may import it"},
 	{in: "membership/backoff", no: []string{module}, because: "every package may import it"},
 	{in: "tasks/exec", no: []string{module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire", "net/http"}, because: "what runners share knows no kind of task and no network"},
 	{in: "tasks/master", no: []string{module + "tasks/runner", module + "tasks/exec", module + "tasks/worker"}, because: "a master does not know how a task is run"},

@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // tour sends requests to the first agent of a pool, and validates each with its answer.
@@ -256,6 +257,7 @@ func (r *tour) batches() {
 
 func (r *tour) files() {
 	hash := ask[api.Blob](r, "PUT /v1/blobs", strings.Repeat("x", 2*tasks.MaxInlineBytes)).Blob
+	r.ok("PUT /v1/manifests", string(filetree.NewManifestWriter().Encode()))
 	r.ok("HEAD /v1/blobs/"+hash, "")
 	r.ok("POST /v1/blobs/"+hash, "")
 	r.ok("GET /v1/blobs/"+hash, "")

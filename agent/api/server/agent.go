@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -95,6 +96,21 @@ func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
 	return receiveBlob(w, r, h.b.PutBlob)
 }
 
+func (h *handler) putManifest(w http.ResponseWriter, r *http.Request) error {
+	return receiveBlob(w, r, func(ctx context.Context, body io.Reader) (string, int64, error) {
+		manifest, err := io.ReadAll(io.LimitReader(body, filetree.MaxManifestBytes))
+		if err != nil {
+			return "", 0, err
+		}
+
+		tree, size, err := h.jobs.PutManifest(ctx, manifest)
+		if errors.Is(err, errors.ErrUnsupported) {
+			return "", 0, nil
+		}
+		return tree, size, err
+	})
+}
+
 func (h *handler) putBlobAgain(w http.ResponseWriter, r *http.Request) error {
 	return renewBlob(w, r, h.jobs.PutBlobAgain)
 }
@@ -102,10 +118,8 @@ func (h *handler) putBlobAgain(w http.ResponseWriter, r *http.Request) error {
 // receiveBlob stores the body of a request with put.
 func receiveBlob(w http.ResponseWriter, r *http.Request, put func(context.Context, io.Reader) (string, int64, error)) error {
 	announced, _ := strconv.ParseInt(r.Header.Get(api.SizeHeader), 10, 64) // 0 means that it is unknown
-	ctx := blob.WithSize(r.Context(), max(announced, r.ContentLength))
-
 	body := &bodyReader{r: r.Body}
-	hash, size, err := put(ctx, body)
+	hash, size, err := put(r.Context(), blob.Sized(body, max(announced, r.ContentLength)))
 	if body.err != nil {
 		return api.BadRequest("the upload is incomplete: %v", body.err)
 	}

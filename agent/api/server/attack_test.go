@@ -310,7 +310,7 @@ func TestUnknownParametersAreRejected(t *testing.T) {
 func TestFormBodiesAreRejected(t *testing.T) {
 	h := server.NewHandler(noAgent{}, server.Options{Token: ownToken, Hosts: ownHosts})
 	for _, r := range server.Routes() {
-		acceptsAnyBytes := slices.Contains([]string{"/v1/blobs", "/v1/layers", "/v1/trees", "/v1/streams/{name}"}, r.Pattern) // by PUT
+		acceptsAnyBytes := slices.Contains([]string{"/v1/blobs", "/v1/manifests", "/v1/layers", "/v1/trees", "/v1/streams/{name}"}, r.Pattern) // by PUT
 		if r.Method == "GET" || r.Method == "HEAD" || acceptsAnyBytes {
 			continue
 		}

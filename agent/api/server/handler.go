@@ -101,6 +101,7 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/leave", h.leave, nil},
 		{"POST", "/v1/bench", h.bench, nil},
 		{"PUT", "/v1/blobs", h.putBlob, nil},
+		{"PUT", "/v1/manifests", h.putManifest, nil},
 		{"PUT", "/v1/trees", h.putTree, nil},
 		{"PUT", "/v1/layers", h.putLayer, nil},
 		{"POST", "/v1/layers/{hash}", h.renewLayer, nil},

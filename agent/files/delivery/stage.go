@@ -214,7 +214,7 @@ func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error 
 	if s.isTemp {
 		content = newVerifiedFile(content, out)
 	}
-	return s.stageFile(f, func(to *os.File) error { return copyToDisk(to, content, out.Size) })
+	return s.stageFile(f, func(to *os.File) error { return copyToDisk(ctx, to, content, out.Size) })
 }
 
 // hasHardLinkTo reports whether a wanted file is a hard link to f, which is downloaded separately.

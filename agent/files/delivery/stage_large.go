@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"context"
 	"io"
 	"os"
 
@@ -8,25 +9,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// copyToDisk copies size bytes to a staged file. Every result is synced, so the disk starts writing
-// at once.
-func copyToDisk(to *os.File, from io.Reader, size int64) error {
-	r := &growthReporter{from: from, disk: fsutil.Writeback{File: to}}
-	defer r.disk.Finish(size)
-	return filetree.CopyExactly(to, r, size)
-}
+// copyToDisk copies size bytes to a staged file. Every result is synced, so the disk starts writing at once.
+func copyToDisk(ctx context.Context, to *os.File, from io.Reader, size int64) error {
+	disk := fsutil.Writeback{File: to}
+	defer disk.Finish(size)
 
-// growthReporter is the source of a copy, which has written everything that it read before.
-type growthReporter struct {
-	from io.Reader
-	disk fsutil.Writeback
-	read int64
-}
-
-func (r *growthReporter) Read(p []byte) (int, error) {
-	r.disk.Grow(r.read)
-
-	n, err := r.from.Read(p)
-	r.read += int64(n)
-	return n, err
+	// Copy in steps, to report the growth and to notice ctx. The last one also looks for surplus bytes.
+	for done := int64(0); ctx.Err() == nil; {
+		disk.Grow(done)
+		n, err := filetree.CopyAtMost(to, from, min(fsutil.WritebackBytes, size+1-done))
+		if done += n; err != nil {
+			return err
+		}
+		if n < fsutil.WritebackBytes || done > size {
+			return filetree.CheckSize(done, size)
+		}
+	}
+	return context.Cause(ctx)
 }

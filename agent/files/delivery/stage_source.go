@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"os"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/leftover"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
@@ -21,6 +23,11 @@ type selectingSource interface {
 // bytes.
 type projectSource interface {
 	GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error)
+}
+
+// fileSource is a Source whose blobs this process may be able to open as files.
+type fileSource interface {
+	OpenBlobFile(ctx context.Context, hash string) (*os.File, error)
 }
 
 // openTree opens a tree that contains at least the wanted files. If the agent can't filter the
@@ -47,6 +54,12 @@ func (r *Receiver) openTree(ctx context.Context, task *api.TaskStatus, packed *a
 
 // openContent returns the content of a file.
 func (r *Receiver) openContent(ctx context.Context, task *api.TaskStatus, f *api.OutputStatus) (io.ReadCloser, error) {
+	if source, hasFiles := r.cfg.Agent.(fileSource); hasFiles && f.Size >= project.MinLooseBytes {
+		if file, err := source.OpenBlobFile(ctx, f.Blob); err == nil {
+			return file, nil
+		}
+	}
+
 	isOnWorker := leftover.SetOf(f.Blob) != ""
 	open := func(offset int64) (io.ReadCloser, error) {
 		if source, canCompare := r.cfg.Agent.(projectSource); canCompare && hasProject(task) && offset == 0 && !isOnWorker {

@@ -41,8 +41,8 @@
 //     joblog.go has the format.
 //   - CACHE/packs holds shallow and borrowed histories that git has packed. They are rebuilt if
 //     they are missing.
-//   - CACHE/HASH/parts holds the hashes of the parts of the project that were last uploaded.
-//     Without it, all files are read again.
+//   - CACHE/HASH/packs is the dirsend.Record of the last upload. Without it, all files are read
+//     again.
 //   - CACHE/HASH/results holds the hashes of large results (hashes.go). Without it, they are
 //     uploaded like other files.
 package inplace

@@ -1,28 +1,16 @@
 package projectdir
 
 import (
-	"bufio"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
 	"math"
 	"math/bits"
-	"os"
-	"slices"
-	"sync/atomic"
-	"syscall"
 
-	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/tasks/store/filetree"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// These values set the number of parts. With more parts, less is uploaded after an edit, but every
-// task costs more.
+// These values decide where Parts cuts. They are part of the keys of setups, so they must not change.
 const (
 	usualParts    = 16
 	minPartWeight = 512 << 10
@@ -31,35 +19,47 @@ const (
 	entryWeight = 4 << 10
 )
 
-// Part is a range of a project's entries that is uploaded as one tree.
-type Part struct {
-	listing *Listing
-	entries []entry
-	print   string // cached by fingerprint
+// Tree returns the project as one tree.
+func (l *Listing) Tree() *dirsend.Tree { return l.treeOf(l.entries) }
 
-	isUnsettled atomic.Bool // a file was missing or open for writing while the part was read
+func (l *Listing) treeOf(entries []entry) *dirsend.Tree {
+	t := &dirsend.Tree{Files: make([]dirsend.File, len(entries)), ListedAt: l.Project.SentAt}
+	t.CheckInPlace = func(string) error { return l.checkInPlace() }
+
+	for i := range entries {
+		e, f := &entries[i], &t.Files[i]
+		f.Entry = filetree.Entry{Name: e.name, Mode: e.mode, ModTime: e.modTime, Target: e.target}
+		if f.Content = e.content; f.Content != nil || !e.mode.IsRegular() {
+			continue
+		}
+
+		f.Source = l.sourceOf(e)
+		f.Stamp = e.stamp
+		f.Shown = e.name
+		f.Mode = filetree.InputMode(f.Source, e.mode)
+		if e.source != "" { // after git gc, the uploaded repository would lack an object
+			f.IfGone = dirsend.Warn
+		}
+	}
+	return t
 }
 
-// divide splits the entries into parts. Each cut depends only on the entries next to it, or on the
-// range of entries that it splits, so an edit leaves the other parts unchanged. The target weight
-// is a power of two, so it rarely changes either.
-func (l *Listing) divide() {
+// Parts returns the project as a series of trees, which is how a setup gets it: the key of a setup
+// contains a digest of each. Each cut depends only on the entries next to it, or on the range of
+// entries that it splits, so after an edit a worker has to digest only one part again.
+func (l *Listing) Parts() (parts []*dirsend.Tree) {
 	entries := l.entries
-	if isLoose := func(e entry) bool { return e.isLoose }; slices.ContainsFunc(entries, isLoose) {
-		entries = slices.DeleteFunc(slices.Clone(entries), isLoose)
-	}
 
 	var total uint64
 	for i := range entries {
 		total += entries[i].weight()
 	}
-	l.Parts = nil
 	partWeight := max(minPartWeight, uint64(1)<<bits.Len64(total/usualParts))
 
 	begin := 0
 	cutBefore := func(end int) {
 		if end > begin {
-			l.addParts(entries[begin:end], partWeight*3/2)
+			parts = l.addParts(parts, entries[begin:end], partWeight*3/2)
 			begin = end
 		}
 	}
@@ -77,14 +77,14 @@ func (l *Listing) divide() {
 	}
 	cutBefore(len(entries))
 
-	if len(l.Parts) == 0 { // a function call without parts would use the parts of its setup
-		l.Parts = []*Part{{listing: l}}
+	if len(parts) == 0 { // a function call without parts would use the parts of its setup
+		return []*dirsend.Tree{l.Tree()}
 	}
+	return parts
 }
 
-// addParts adds entries as one part, or as several if they weigh more than maxWeight. A worker
-// can't unpack a part until it has received all of it, so one large part would make it wait.
-func (l *Listing) addParts(entries []entry, maxWeight uint64) {
+// addParts adds entries as one part, or as several if they weigh more than maxWeight.
+func (l *Listing) addParts(parts []*dirsend.Tree, entries []entry, maxWeight uint64) []*dirsend.Tree {
 	var total uint64
 	for i := range entries {
 		total += entries[i].weight()
@@ -104,11 +104,9 @@ func (l *Listing) addParts(entries []entry, maxWeight uint64) {
 	}
 
 	if cut == 0 {
-		l.Parts = append(l.Parts, &Part{listing: l, entries: entries})
-		return
+		return append(parts, l.treeOf(entries))
 	}
-	l.addParts(entries[:cut], maxWeight)
-	l.addParts(entries[cut:], maxWeight)
+	return l.addParts(l.addParts(parts, entries[:cut], maxWeight), entries[cut:], maxWeight)
 }
 
 func (e *entry) weight() uint64 { return uint64(e.stamp.Size) + entryWeight }
@@ -118,71 +116,4 @@ func (e *entry) weight() uint64 { return uint64(e.stamp.Size) + entryWeight }
 func (e *entry) lot() uint64 {
 	sum := sha256.Sum256([]byte(e.name))
 	return binary.BigEndian.Uint64(sum[:])
-}
-
-// Write writes the part as a tree. It returns warnings about files that changed while they were
-// being read.
-func (p *Part) Write(to io.Writer) (notes []string, err error) {
-	buffered := bufio.NewWriterSize(to, 256<<10)
-	w := filetree.NewWriter(buffered)
-
-	for _, e := range p.entries {
-		head := &filetree.Entry{Name: e.name, Mode: e.mode, ModTime: e.modTime, Target: e.target}
-		isTorn := false
-		switch {
-		case e.content != nil:
-			err = w.Bytes(head, e.content)
-		case e.mode.IsRegular():
-			isTorn, err = p.writeFile(w, head, &e)
-		default:
-			err = w.Add(head)
-		}
-
-		if err != nil {
-			return nil, explainUnreadable(err)
-		}
-		if isTorn {
-			notes = append(notes, filetree.ChangedText(e.name))
-		}
-	}
-
-	if err := w.Close(); err != nil {
-		return nil, err
-	}
-	return notes, buffered.Flush()
-}
-
-func (p *Part) writeFile(w *filetree.Writer, e *filetree.Entry, listed *entry) (isTorn bool, _ error) {
-	source := p.listing.sourceOf(listed)
-	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if a pipe has replaced it
-	if errors.Is(err, fs.ErrNotExist) {                              // removed since the scan
-		p.isUnsettled.Store(true)
-		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the uploaded repository would lack an object
-		return isTorn, p.listing.checkInPlace()
-	}
-	if err != nil {
-		return false, err
-	}
-	defer f.Close()
-
-	info, err := f.Stat()
-	if err != nil {
-		return false, err
-	}
-	if !info.Mode().IsRegular() {
-		return false, fmt.Errorf("%s was replaced while it was being read", e.Name)
-	}
-	if !listed.stamp.LooksLikeSameFile(changes.StampOf(info)) {
-		if err := p.listing.checkInPlace(); err != nil {
-			return false, err
-		}
-	}
-	if fsutil.HasWriter(f) {
-		p.isUnsettled.Store(true)
-	}
-
-	e.Mode = filetree.InputMode(source, e.Mode)
-	e.Size = info.Size()
-	isShorter, err := w.File(e, f)
-	return isShorter || filetree.WrittenSince(f, info), err
 }

@@ -40,7 +40,7 @@ func copyOfProject(t *testing.T, top string) (dir string, notes []string) {
 	}
 
 	dir = t.TempDir()
-	for _, part := range l.Parts {
+	for _, part := range l.Parts() {
 		var packed bytes.Buffer
 		if _, err := part.Write(&packed); err != nil {
 			t.Fatal(err)

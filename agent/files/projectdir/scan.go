@@ -46,15 +46,15 @@ func (o *Options) warn(text string) {
 // Listing is the result of Scan: the entries of a project that are to be uploaded.
 type Listing struct {
 	Project *tasks.Project // the scanned project, with SentAt and Logs filled in
-	Parts   []*Part
-	Size    project.Size // without the repositories
+
+	Size project.Size // without the repositories
 
 	RepositoryBytes int64
 
 	top     string
 	topInfo fs.FileInfo // the state of top when the scan began
 	entries []entry     // in the order of project.Compare
-	hashes  *partHashes
+
 }
 
 type entry struct {
@@ -69,7 +69,7 @@ type entry struct {
 	content []byte // if not nil, used instead of the file's contents
 
 	isEmptied bool // a directory whose entries are left out
-	isLoose   bool // it is in none of the parts
+
 }
 
 // Scan lists the current contents of a project. If the project exceeds the size limits, the error
@@ -102,7 +102,6 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 
 	s.report()
 	s.reportRepositories()
-	s.divide()
 	return s.Listing, nil
 }
 

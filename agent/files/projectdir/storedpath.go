@@ -11,9 +11,11 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/project/pathuse"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -46,6 +48,7 @@ var workerPath = text.MustCompile(`/project-[0-9a-f]{12}-[0-9]+/task/`)
 type pathSearch struct {
 	listing *Listing
 	paths   [][]byte
+	trusted changes.Devices
 	caches  pathuse.Caches
 	buffer  []byte // nil until the first file is read
 
@@ -56,7 +59,7 @@ type pathSearch struct {
 }
 
 func (l *Listing) newPathSearch() *pathSearch {
-	s := &pathSearch{listing: l, caches: pathuse.Caches{}, record: filepath.Join(RecordDir(l.top), "without-path")}
+	s := &pathSearch{listing: l, trusted: changes.Devices{}, caches: pathuse.Caches{}, record: filepath.Join(RecordDir(l.top), "without-path")}
 	for _, top := range l.Project.Paths() {
 		native := filepath.FromSlash(top)
 		for _, spelling := range slices.Compact([]string{top, native, strings.ReplaceAll(native, `\`, `\\`)}) {
@@ -103,7 +106,7 @@ func (s *pathSearch) usesPath(e *entry) bool {
 		return false
 	}
 
-	if !s.listing.mayHideWrite(*e) {
+	if e.content != nil || dirsend.ShowsWrites(e.stamp, s.listing.sourceOf(e), s.listing.Project.SentAt, s.trusted) {
 		s.added = append(s.added, s.versionOf(e))
 	}
 	return false

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/changes"
 )
 
 func TestFindStoredPath(t *testing.T) {
@@ -65,7 +67,7 @@ func TestEditedFileIsSearchedAgain(t *testing.T) {
 		if found, _ := l.FindStoredPath(); (found != "") != want {
 			t.Errorf("FindStoredPath = %q for %q", found, text)
 		}
-		if isRecorded := l.newPathSearch().wasSearched(&l.entries[0]); isRecorded == want && !l.mayHideWrite(l.entries[0]) {
+		if isRecorded := l.newPathSearch().wasSearched(&l.entries[0]); isRecorded == want && dirsend.ShowsWrites(l.entries[0].stamp, l.sourceOf(&l.entries[0]), l.Project.SentAt, changes.Devices{}) {
 			t.Errorf("for %q, the file is recorded as free of the path: %v", text, isRecorded)
 		}
 	}

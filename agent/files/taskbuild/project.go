@@ -35,9 +35,6 @@ type Project struct {
 	// (see project.KeptChanges).
 	KeepsChanges bool
 
-	// AllowsLooseFiles says that the caller adds no inputs of its own (see project.LooseFiles).
-	AllowsLooseFiles bool
-
 	// LeavesRestToWorker says that everything around the project means the worker's own files.
 	LeavesRestToWorker bool
 
@@ -94,21 +91,12 @@ func (b *Builder) packProject() (err error) {
 		return nil
 	}
 
-	var loose []projectdir.LooseFile
-	if b.sendsLooseFiles() {
-		loose = b.Listing.TakeOutResults()
-	}
-	b.parts, err = b.packer.PackProject(b.Listing, loose)
+	b.parts, err = b.packer.PackProject(b.Listing, b.setupSeesProject())
 	return err
 }
 
-// sendsLooseFiles reports whether earlier results are sent outside the parts. That doesn't suit
-// many tasks, which would each list them, or keepers, which would replicate them one by one. Nor
-// can other inputs override them.
-func (b *Builder) sendsLooseFiles() bool {
-	t := &b.Task
-	hasOtherFiles := len(b.Files) > 0 || b.Script != "" || t.Tree != nil || t.Setup != nil || t.Callee != nil
-	return b.Project.AllowsLooseFiles && !hasOtherFiles && !b.IsList && !b.HasKeys && !b.Detached
+func (b *Builder) setupSeesProject() bool {
+	return b.setupHasFiles || b.Task.Setup != nil && !b.Task.Setup.Apart
 }
 
 // noteStoredPath tells the scheduler and the workers where the project's path is in use.
@@ -150,15 +138,14 @@ func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 	}
 
 	present, others := project.Divide(&b.Task)
-	p := &transfer.Packer{Note: b.Note, Cache: b.packer.Cache, PresentParts: present}
-	parts, err := p.PackProject(listing, nil)
+	p := &transfer.Packer{Note: b.Note, SendsManifests: true, PresentParts: present}
+	parts, err := p.PackProject(listing, b.setupSeesProject())
 	if err != nil {
 		return nil, err
 	}
 	if err := p.SendUploads(ctx, b.store); err != nil {
 		return nil, err
 	}
-	listing.SaveHashes()
 
 	b.Listing = listing
 	b.Task.Project = listing.Project
@@ -215,7 +202,6 @@ func (b *Builder) addParts() {
 	}
 
 	b.parts = nil
-	b.Listing.SaveHashes()
 }
 
 // nameInProject converts f.Name, which is relative to the directory in which the task starts, to a

@@ -35,6 +35,11 @@ func (dirs inputDirs) checkSource(file string, listed fs.FileInfo) error {
 		return nil
 	}
 
+	return dirs.checkAround(file)
+}
+
+// checkAround returns an error if a directory that contains file was moved, replaced or deleted.
+func (dirs inputDirs) checkAround(file string) error {
 	for _, dir := range dirs {
 		if below, err := filepath.Rel(dir.path, file); err != nil || !filepath.IsLocal(below) {
 			continue

@@ -3,7 +3,6 @@ package transfer
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -67,18 +66,12 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 	}
 
 	p.dirs = append(p.dirs, statDirs(inTree)...)
-	if err := s.survey(inTree); err != nil {
-		return err
-	}
-
-	return p.PackTree(into, func(to *filetree.Packer) error {
-		for _, in := range inTree {
-			if err := s.addToTree(to, in, s.Filter.Open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
-				return err
-			}
+	if p.Describe != nil {
+		if err := s.survey(inTree); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return p.packTree(into, inTree, s)
 }
 
 // minJoinedFiles is the minimum number of small files for JoinsSmallFiles to take effect.
@@ -119,19 +112,21 @@ func IsDir(in InputFile) bool {
 	return err == nil && st.IsDir()
 }
 
-// survey walks the directories among files to collect the filter's warnings, without reading any
-// file. That way the warnings come before the upload, and don't depend on how often a tree is
-// packed.
+// survey collects the filter's warnings about files that will be listed later or repeatedly.
 func (s Selection) survey(files []InputFile) error {
-	for _, in := range files {
-		if !IsDir(in) {
-			continue
-		}
+	to := filetree.NewLister(func(*filetree.Entry, string, fs.FileInfo) {})
+	to.Note = func(string) {}
+	return s.addAll(to, files, s.Filter.Survey)
+}
 
-		to := filetree.NewPacker(filetree.NewWriter(io.Discard))
-		to.Note = func(string) {}
-		to.Apart = func(string, string, fs.FileInfo) bool { return true }
-		if err := s.addToTree(to, in, s.Filter.Survey(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
+// addAll calls addToTree for each of files, with the Walk that walk returns for it.
+func (s Selection) addAll(to *filetree.Packer, files []InputFile, walk func(omit.Dir) *omit.Walk) error {
+	for _, in := range files {
+		open := walk
+		if !IsDir(in) {
+			open = s.Filter.Open
+		}
+		if err := s.addToTree(to, in, open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
 			return err
 		}
 	}

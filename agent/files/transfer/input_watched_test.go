@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -14,8 +15,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // agentThatCalls returns a client whose agent calls midway after the first bytes of each upload.
@@ -26,7 +27,7 @@ func agentThatCalls(t *testing.T, midway func()) *client.Client {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			panic(http.ErrAbortHandler)
 		}
-		io.WriteString(w, "{}")
+		fmt.Fprintf(w, `{"blob":"%064d","size":1}`, 0)
 	}))
 	t.Cleanup(func() { c.Close() })
 	return c
@@ -42,7 +43,7 @@ func TestFileThatChangesDuringUploadGetsOneWarning(t *testing.T) {
 		return f
 	}
 	packDir := func(_ *testing.T, p *Packer, file string) error {
-		return p.PackTree(FilesOfTask(&tasks.Task{}), func(to *filetree.Packer) error { return to.Add(filepath.Dir(file), "d") })
+		return p.PackInputs(FilesOfTask(&tasks.Task{}), []InputFile{{Path: filepath.Dir(file), Name: "d"}}, Selection{Filter: omit.New(nil, omit.Record{})})
 	}
 
 	for _, c := range []struct {

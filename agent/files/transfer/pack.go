@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
@@ -45,6 +45,10 @@ type Packer struct {
 
 	Cache *FileCache // if nil, files are uploaded even if the agent already has them
 
+	// SendsManifests sends large directories as manifests, if the Store is a dirsend.Agent. That
+	// suits files that later jobs are likely to send again.
+	SendsManifests bool
+
 	// Script is the name of the input that the task runs. It is never packed into the tree, and is
 	// converted as by PackScript.
 	Script string
@@ -63,21 +67,26 @@ type Packer struct {
 	undeferred  int // how many entries of deferred have been handled
 	sent        int // how many entries of Uploads have been sent
 
-	dirs inputDirs
+	dirs    inputDirs
+	records []*dirsend.Record // of the manifests that were sent
 }
 
-func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }
+func NewPacker(note func(string)) *Packer {
+	return &Packer{InlineLeft: MaxInlineTotal, Note: note, SendsManifests: true}
+}
 
 // upload is content that the agent must have before the task is submitted.
 type upload struct {
-	what string           // describes the content in messages
-	path string           // the local file, if the content is exactly that file
-	info fs.FileInfo      // the state of path when it was listed
-	part *projectdir.Part // set if the content is a part of a project
-	hash string           // the hash that the content is known to have, or ""
+	what string      // describes the content in messages
+	path string      // the local file, if the content is exactly that file
+	info fs.FileInfo // the state of path when it was listed
 	Open func() (io.ReadCloser, error)
 	To   *tasks.Content // gets the hash
 	sent func()         // called when the content is packed or uploaded
+
+	// These fields are set only for a tree. sendManifest may return errors.ErrUnsupported.
+	sendManifest func(context.Context, dirsend.Agent) error
+	isCached     bool // even as a plain tree, it stays in the agent's cache, where it is a base for results
 }
 
 // reserveInline reports whether n more bytes may be embedded in the task, and if so, deducts them
@@ -156,6 +165,12 @@ type Store interface {
 
 // SendUploads uploads the queued contents, and stores their hashes in the task.
 func (p *Packer) SendUploads(ctx context.Context, c Store) error {
+	defer func() {
+		for _, r := range p.records {
+			r.Save()
+		}
+	}()
+
 	for ; p.sent < len(p.Uploads); p.sent++ { // uploading a tree may queue more files
 		u := p.Uploads[p.sent]
 		if u.info != nil {
@@ -164,18 +179,7 @@ func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 			}
 		}
 
-		var err error
-		switch {
-		case p.Cache != nil && u.part != nil:
-			err = p.sendPart(ctx, u)
-		case p.Cache != nil && u.hash != "":
-			err = p.sendUnlessStored(ctx, u)
-		case p.Cache.takes(u.path):
-			err = p.sendCached(ctx, u)
-		default:
-			err = p.send(ctx, u, c.PutBlob)
-		}
-		if err != nil {
+		if err := p.upload(ctx, u, c); err != nil {
 			return err
 		}
 
@@ -184,6 +188,23 @@ func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 		u.sent()
 	}
 	return nil
+}
+
+func (p *Packer) upload(ctx context.Context, u upload, c Store) error {
+	agent, hasCache := c.(dirsend.Agent)
+	if hasCache && p.SendsManifests && u.sendManifest != nil {
+		if err := u.sendManifest(ctx, agent); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+
+	switch {
+	case hasCache && u.isCached:
+		return p.send(ctx, u, agent.PutCachedBlob)
+	case p.Cache.takes(u.path):
+		return p.sendCached(ctx, u)
+	}
+	return p.send(ctx, u, c.PutBlob)
 }
 
 // send uploads a content with put, and sets its hash.

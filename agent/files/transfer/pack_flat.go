@@ -1,12 +1,9 @@
 package transfer
 
 import (
-	"bytes"
-	"io"
 	"io/fs"
 	"slices"
 
-	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -48,39 +45,29 @@ func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, i
 // listFlat returns the entries for PackFlat, and the local path of each file by name. It returns
 // nil if the files need a tree, or after an error, which PackInputs will then report.
 func (s Selection) listFlat(all []InputFile, limit int) (entries []filetree.Entry, paths map[string]string) {
-	var listing bytes.Buffer
 	paths = map[string]string{}
 	isPlain := true
+	nameBytes := 0
+	seen := map[string]bool{}
 
-	w := filetree.NewWriter(&listing)
-	to := filetree.NewPacker(w)
-	to.Note = func(string) { isPlain = false }
-	to.Apart = func(path, name string, st fs.FileInfo) bool {
-		paths[name] = path
-		isPlain = isPlain && !filetree.HasHoles(st)
-		return true
-	}
-	for _, in := range all {
-		if err := s.addToTree(to, in, s.Filter.Open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
-			return nil, nil
+	to := filetree.NewLister(func(e *filetree.Entry, path string, st fs.FileInfo) {
+		isInput := e.Mode.IsDir() || path != "" && !filetree.HasHoles(st)
+		isPlain = isPlain && isInput && e.Mode.Perm() != 0 && tasks.CheckName(e.Name) == nil && !seen[e.Name]
+		if !isPlain || len(entries) > limit {
+			return
 		}
-	}
-	w.Close()                           // writing to a buffer can't fail
-	if listing.Len() > MaxInlineTotal { // the names would not fit into a task
+
+		e.Mode = filetree.ModeToSend(e.Mode)
+		entries = append(entries, *e)
+		paths[e.Name] = path
+		seen[e.Name] = true
+		nameBytes += len(e.Name)
+	})
+	to.Note = func(string) { isPlain = false }
+
+	// The names must also fit into a task.
+	if err := s.addAll(to, all, s.Filter.Open); err != nil || !isPlain || len(entries) > limit || nameBytes > MaxInlineTotal {
 		return nil, nil
 	}
-
-	seen := map[string]bool{}
-	for r := filetree.NewReaderOfSize(&listing, int64(listing.Len())); isPlain && len(entries) <= limit; {
-		e, _, err := r.Next()
-		if err == io.EOF {
-			return entries, paths
-		}
-
-		isInput := (e.Mode.IsDir() || e.Apart && e.Same == "") && e.Mode.Perm() != 0 && tasks.CheckName(e.Name) == nil
-		isPlain = err == nil && isInput && !seen[e.Name]
-		seen[e.Name] = true
-		entries = append(entries, e)
-	}
-	return nil, nil
+	return entries, paths
 }

@@ -1,13 +1,20 @@
 package transfer
 
 import (
-	"bufio"
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"io"
 	"io/fs"
+	"sync"
+	"sync/atomic"
+	"time"
 
+	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -19,13 +26,6 @@ const minSeparateBytes = 1 << 20
 // are packed into the task's tree.
 const MaxSeparateFiles = 1000
 
-// packedTree holds the by-products of packing a tree: messages, and the large files that were left
-// out for a separate upload.
-type packedTree struct {
-	notes []string // for the user
-	apart []*separateFile
-}
-
 // separateFile is a file that is uploaded separately.
 type separateFile struct {
 	path string
@@ -33,52 +33,118 @@ type separateFile struct {
 	tasks.Input
 }
 
-// PackTree packs the tree of a task or a setup; add adds the files to it. A large tree is packed again during the upload, so
-// that it is never in memory as a whole.
-func (p *Packer) PackTree(into Files, add func(*filetree.Packer) error) error {
-	*into.Tree = &tasks.Content{}
-	var last *packedTree
+// packTree packs the tree of a task or a setup, which consists of files. It lists them only once.
+func (p *Packer) packTree(into Files, files []InputFile, s Selection) error {
+	var notes []string
+	var apart []*separateFile
 
-	open := func() (io.ReadCloser, error) {
-		packed := &packedTree{}
-		last = packed
+	list := sync.OnceValues(func() (*dirsend.Tree, error) {
+		t := &dirsend.Tree{ListedAt: time.Now().Add(-changes.Tick), CheckInPlace: p.dirs.checkAround}
+		to := filetree.NewLister(func(e *filetree.Entry, path string, st fs.FileInfo) { t.Files = append(t.Files, fileOf(e, path, st)) })
+		to.Note = func(s string) { notes = append(notes, s) }
+		to.Apart = func(path, name string, st fs.FileInfo) bool {
+			canTravelAlone := st.Size() >= minSeparateBytes && !filetree.HasHoles(st) && tasks.CheckName(name) == nil
+			if !canTravelAlone || len(*into.Inputs)+len(apart) >= tasks.MaxInputs {
+				return false
+			}
+
+			apart = append(apart, &separateFile{path, st, tasks.Input{Name: name, Mode: uint32(filetree.InputMode(path, st.Mode()).Perm())}})
+			return true
+		}
+
+		walk := s.Filter.Survey
+		if p.Describe != nil { // the caller has surveyed them
+			walk = s.Filter.Open
+		}
+		return t, s.addAll(to, files, walk)
+	})
+
+	*into.Tree = &tasks.Content{}
+	u := p.uploadOfTree("the -in directories", *into.Tree, list, func() *dirsend.Record { return dirsend.OpenRecordOf(pathsOf(files)) })
+	reportChanges := u.sent
+	u.sent = func() {
+		for _, n := range notes {
+			p.Note(n)
+		}
+		reportChanges()
+
+		for _, f := range apart {
+			sent := func() { *into.Inputs = append(*into.Inputs, f.Input) }
+			p.Uploads = append(p.Uploads, upload{what: f.path, path: f.path, info: f.info, Open: openFile(f.path), To: &f.Content, sent: sent})
+		}
+	}
+
+	return p.packOrDescribe(u, func() (digest.Sum, error) {
+		return p.describeTree(func(to *filetree.Packer) error { return s.addAll(to, files, s.Filter.Open) })
+	})
+}
+
+func fileOf(e *filetree.Entry, path string, st fs.FileInfo) dirsend.File {
+	f := dirsend.File{Entry: *e, Source: path, Shown: path}
+	if path != "" {
+		f.Stamp = changes.StampOf(st)
+		if filetree.Linked(st) { // the entries for its other names refer to this one
+			f.IfGone = dirsend.Fail
+		}
+	}
+	return f
+}
+
+func pathsOf(files []InputFile) (paths []string) {
+	for _, in := range files {
+		paths = append(paths, in.Path)
+	}
+	return paths
+}
+
+// uploadOfTree returns the upload of the tree that list returns. A plain tree is packed while it is
+// read, so that it is never in memory as a whole.
+func (p *Packer) uploadOfTree(what string, to *tasks.Content, list func() (*dirsend.Tree, error), record func() *dirsend.Record) upload {
+	var warnings atomic.Pointer[[]string] // from the last complete read
+	warnings.Store(new([]string))
+
+	u := upload{what: what, To: to}
+	u.Open = func() (io.ReadCloser, error) {
+		t, err := list()
+		if err != nil {
+			return nil, err
+		}
+
 		r, w := io.Pipe()
 		go func() {
-			b := bufio.NewWriterSize(w, 256<<10)
-			w.CloseWithError(cmp.Or(packed.write(b, into, add), b.Flush()))
+			notes, err := t.Write(w)
+			if err == nil {
+				warnings.Store(&notes)
+			}
+			w.CloseWithError(err)
 		}()
 		return r, nil
 	}
 
-	u := upload{what: "the -in directories", Open: open, To: *into.Tree, sent: func() {
-		for _, n := range last.notes {
-			p.Note(n)
+	u.sendManifest = func(ctx context.Context, agent dirsend.Agent) error {
+		t, err := list()
+		if err != nil || !t.SuitsManifest() {
+			return cmp.Or(err, errors.ErrUnsupported)
 		}
-		for _, f := range last.apart {
-			sent := func() { *into.Inputs = append(*into.Inputs, f.Input) }
-			p.Uploads = append(p.Uploads, upload{what: f.path, path: f.path, info: f.info, Open: openFile(f.path), To: &f.Content, sent: sent})
-		}
-	}}
-	return p.packOrDescribe(u, func() (digest.Sum, error) { return p.describeTree(add) })
-}
 
-func (k *packedTree) write(w io.Writer, into Files, add func(*filetree.Packer) error) error {
-	tw := filetree.NewWriter(w)
-	to := filetree.NewPacker(tw)
-	to.Note = func(s string) { k.notes = append(k.notes, s) }
-	to.Apart = func(path, name string, st fs.FileInfo) bool {
-		canTravelAlone := st.Size() >= minSeparateBytes && !filetree.HasHoles(st) && tasks.CheckName(name) == nil
-		if !canTravelAlone || len(*into.Inputs)+len(k.apart) >= tasks.MaxInputs {
-			return false
+		r := record()
+		p.records = append(p.records, r)
+		content, notes, err := t.Send(ctx, agent, r, p.PresentParts)
+		if err != nil {
+			return fmt.Errorf("upload %s: %w", what, err)
 		}
-		k.apart = append(k.apart, &separateFile{path, st, tasks.Input{Name: name, Mode: uint32(filetree.InputMode(path, st.Mode()).Perm())}})
-		return true
+
+		*to = content
+		warnings.Store(&notes)
+		return nil
 	}
 
-	if err := add(to); err != nil {
-		return err
+	u.sent = func() {
+		for _, note := range *warnings.Load() {
+			p.Note(note)
+		}
 	}
-	return tw.Close()
+	return u
 }
 
 // InputFile is a file or directory of -in, or a pattern for several.

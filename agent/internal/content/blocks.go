@@ -64,12 +64,12 @@ func (s *Store) Withdraw(name string) {
 	s.Blobs.Withdraw(name)
 }
 
-// Get opens a block or a blob of this node.
+// Get opens a block, a blob or a tree of this node.
 func (s *Store) Get(name string) (io.ReadSeekCloser, int64, error) {
 	if data, found := s.blocks.Get(name); found {
 		return openBlock{bytes.NewReader(data)}, int64(len(data)), nil
 	}
-	return s.Blobs.Get(name)
+	return s.Blobs.Open(name)
 }
 
 type openBlock struct{ *bytes.Reader }

@@ -241,7 +241,7 @@ func (s *Store) reporter(node, hash string, transport *holderTransport) blob.Rep
 
 		ids, _ := io.ReadAll(io.LimitReader(res.Body, 128*blob.MaxPeers))
 		for _, id := range transport.withHolders(strings.Fields(string(ids)), res.Header[holdersHeader]) {
-			peers = append(peers, "http://"+url.PathEscape(id)+Path+hash)
+			peers = append(peers, urlOf(url.PathEscape(id), hash))
 		}
 		return peers
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/store/inprocess"
 	"github.com/scagent/scagent/tasks/store/squeeze"
@@ -112,7 +113,7 @@ func (s *Store) Close() error {
 
 // Fetch opens the content c for a runner, downloading it if necessary. node is the master of the
 // task that refers to c.
-func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
+func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error) {
 	if c.Size == tasks.StreamSize {
 		return s.openStream(ctx, node, c.Blob)
 	}
@@ -123,41 +124,59 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 		return s.fetchTemp(ctx, node, c)
 	}
 
-	f, err := s.fetchBlob(ctx, node, c)
-	if err != nil {
-		return nil, err
+	request := s.sharedRequest(node, c)
+	request.Kin = kin
+	if filetree.IsTreeName(c.Blob) {
+		t, err := s.Blobs.FetchTree(ctx, request)
+		if err != nil {
+			return nil, s.explain(ctx, node, c, err)
+		}
+		return t, nil
 	}
-	return f, nil
-}
 
-func (s *Store) fetchBlob(ctx context.Context, node string, c *tasks.Content) (*blob.Held, error) {
-	client, url := s.at(node, c)
-	transport := &holderTransport{RoundTripper: named{client.Transport, s.Node}, silent: &s.silent}
-	client = &http.Client{Transport: transport}
-	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob, transport))
-
-	// If our own blob is gone, the fetch fails because a node can't dial itself. Report the lost
-	// blob instead of that error.
-	isOwnAndGone := err != nil && node == s.Node && !s.Blobs.Has(c.Blob)
-	if isOwnAndGone && ctx.Err() == nil && !errors.Is(err, blob.ErrNotFound) {
-		return nil, fmt.Errorf("%w: %s", blob.ErrNotFound, c.Blob)
-	}
+	f, err := s.Blobs.Fetch(ctx, request)
 	if err != nil {
-		return nil, err
+		return nil, s.explain(ctx, node, c, err)
 	}
 
 	f.KeepForRun(ctx)
 	return f, nil
 }
 
-// at returns the client and the URL for content on another node.
-func (s *Store) at(node string, c *tasks.Content) (client *http.Client, url string) {
-	client = s.Client
-	if c.Size >= blob.BulkBytes {
-		client = &http.Client{Transport: blob.Split{Bulk: s.Bulk.Transport, Other: s.Client.Transport}}
+// explain returns the error for a failed fetch from node. If our own blob is gone, the fetch fails
+// because a node can't dial itself, so explain reports the lost blob instead.
+func (s *Store) explain(ctx context.Context, node string, c *tasks.Content, err error) error {
+	if node == s.Node && !s.Blobs.Has(c.Blob) && ctx.Err() == nil && !errors.Is(err, blob.ErrNotFound) {
+		return fmt.Errorf("%w: %s", blob.ErrNotFound, c.Blob)
 	}
-	return client, "http://" + node + Path + c.Blob
+	return err
 }
+
+// request returns the request for content on another node.
+func (s *Store) request(node string, c *tasks.Content) blob.Request {
+	return blob.Request{Name: c.Blob, Size: max(c.Size, 0), From: func(name string, isBulk bool) blob.Route {
+		route := blob.Route{URL: urlOf(node, name), Transport: s.Client.Transport}
+		if isBulk {
+			route.Transport = blob.Split{Bulk: s.Bulk.Transport, Other: s.Client.Transport}
+		}
+		return route
+	}}
+}
+
+// sharedRequest is like request, but also lets other workers supply the content.
+func (s *Store) sharedRequest(node string, c *tasks.Content) blob.Request {
+	request := s.request(node, c)
+	direct := request.From
+
+	request.From = func(name string, isBulk bool) blob.Route {
+		route := direct(name, isBulk)
+		transport := &holderTransport{RoundTripper: named{route.Transport, s.Node}, silent: &s.silent}
+		return blob.Route{URL: route.URL, Transport: transport, Report: s.reporter(node, name, transport)}
+	}
+	return request
+}
+
+func urlOf(node, name string) string { return "http://" + node + Path + name }
 
 // openStream opens a stream that a client of the given node writes.
 func (s *Store) openStream(ctx context.Context, node, name string) (io.ReadCloser, error) {
@@ -211,46 +230,25 @@ func (s *Store) Value(c *tasks.Content) ([]byte, error) {
 
 // Receive downloads the output file c from the worker node, keeps it as Hold does, and sets c.Blob
 // to its hash.
-func (s *Store) Receive(ctx context.Context, node string, c *tasks.Content) error {
-	hash, size, err := s.receive(ctx, node, c)
-	if err != nil {
-		return err
+func (s *Store) Receive(ctx context.Context, node string, c *tasks.Content, how blob.Wishes) (err error) {
+	request := s.request(node, c)
+	request.IsStaged = true
+	request.Wishes = how
+	if how.NeedsTrust {
+		request.From = func(name string, _ bool) blob.Route { return blob.Route{URL: urlOf(node, name), Transport: s.Trusted} }
 	}
 
-	c.Blob = hash
-	c.Size = size
-	return nil
-}
-
-// ReceiveTrusted is like Receive, but refuses a worker that has only a worker token.
-func (s *Store) ReceiveTrusted(ctx context.Context, node string, c *tasks.Content) error {
+	received := *c
 	if node == s.Node {
-		return s.Receive(ctx, node, c)
+		received.Blob, received.Size, err = s.Blobs.TakeStaged(ctx, request, MaxBytes)
+	} else {
+		received.Blob, err = s.Blobs.Download(ctx, request)
 	}
 
-	_, url := s.at(node, c)
-	hash, err := s.Blobs.Receive(ctx, &http.Client{Transport: s.Trusted}, url, c.Size)
-	if err != nil {
-		return err
+	if err == nil {
+		*c = received
 	}
-
-	c.Blob = hash
-	return nil
-}
-
-func (s *Store) receive(ctx context.Context, node string, c *tasks.Content) (hash string, size int64, err error) {
-	if node == s.Node {
-		f, _, err := s.Blobs.Get(c.Blob)
-		if err != nil {
-			return "", 0, err
-		}
-		defer f.Close()
-		return s.Blobs.TakeStaged(ctx, f, MaxBytes)
-	}
-
-	client, url := s.at(node, c)
-	hash, err = s.Blobs.Receive(ctx, client, url, c.Size)
-	return hash, c.Size, err
+	return err
 }
 
 // Hold protects c from removal until Release is called.
@@ -358,13 +356,18 @@ func (s *Store) Release(c *tasks.Content) {
 //
 //   - GET outline returns the size, a byte that is 1 for a packed directory, and 16 evenly spaced
 //     samples of 64 bytes. Below 128 KiB, it returns the size and the content itself.
-//   - GET chunks returns the size and the XXH64 (u64) of each chunk. A size of 0 is a keep-alive,
-//     and has no checksum.
 //   - POST ranges takes, for each range, its distance from the end of the previous range and its
 //     size. The response contains the bytes of those ranges.
-//   - GET listing returns the names and hashes of the files in the content (see
+//   - GET files returns the names and hashes of the files in the content (see
 //     tasks/store/listing).
-//   - POST filechunks takes ranges as above, and returns a list of chunks for each.
+//   - POST filechunks takes ranges as above, and returns a list of chunks for each: the size and
+//     the XXH64 (u64) of each chunk. A size of 0 is a keep-alive, and has no checksum.
+//
+// # Directories
+//
+// For the name of a tree (see filetree.Manifest), a worker fetches the manifest and the members that
+// it lacks, each as a blob. It reports its progress and asks for filechunks under the tree's name. A
+// GET of that name, or of its marks, treats the tree as a plain blob without a hash.
 //
 // # Files of a snapshot
 //

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
@@ -53,7 +54,7 @@ func (f *heldFile) cacheAsResult(t *testing.T, worker *Store, data []byte) {
 func (f *heldFile) wantFetched(t *testing.T, worker *Store, limit time.Duration) {
 	t.Helper()
 	began := time.Now()
-	r, err := worker.Fetch(t.Context(), f.master.Node, &f.Content)
+	r, err := worker.Fetch(t.Context(), f.master.Node, &f.Content, blob.Kin{})
 	if err != nil {
 		t.Errorf("Fetch = %v", err)
 		return

@@ -88,7 +88,7 @@ func spread(t *testing.T, size, workers int, slow ...int) (took time.Duration) {
 
 		worker := newNode(t, network, i, rate)
 		group.Go(func() {
-			f, err := worker.Fetch(ctx, master.Node, &tasks.Content{Blob: hash, Size: int64(size)})
+			f, err := worker.Fetch(ctx, master.Node, &tasks.Content{Blob: hash, Size: int64(size)}, blob.Kin{})
 			if err == nil {
 				f.Close()
 			} else if ctx.Err() == nil {
@@ -159,7 +159,7 @@ func TestManyFilesLeaveANarrowSenderAboutOnce(t *testing.T) {
 			worker := newNode(t, network, i, fastLink)
 			all.Go(func() {
 				for _, file := range files {
-					f, err := worker.Fetch(t.Context(), master.Node, &file)
+					f, err := worker.Fetch(t.Context(), master.Node, &file, blob.Kin{})
 					if err != nil {
 						t.Errorf("Fetch on %s = %v", worker.Node, err)
 						return
@@ -198,7 +198,7 @@ func TestAssembledFileLeavesItsSenderOnce(t *testing.T) {
 			var all sync.WaitGroup
 			for _, worker := range workers {
 				all.Go(func() {
-					f, err := worker.Fetch(t.Context(), master.Node, &tasks.Content{Blob: hash, Size: size})
+					f, err := worker.Fetch(t.Context(), master.Node, &tasks.Content{Blob: hash, Size: size}, blob.Kin{})
 					if err != nil {
 						t.Errorf("Fetch on %s = %v", worker.Node, err)
 						return

@@ -34,7 +34,6 @@ func (s *Store) KeepTemp(ctx context.Context, path string) (tasks.Content, error
 // is a *tasks.TempError unless this node caused it. A sparse file stays sparse on Linux, but is
 // transferred and charged to the cache at its full size.
 func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) (io.ReadCloser, error) {
-	ctx = blob.WithHoles(ctx)
 	f, err := s.fetchVerified(ctx, c.Holder, c)
 	if err == nil || isOwnFailure(ctx, err) {
 		return f, err
@@ -85,7 +84,14 @@ func (s *Store) openOrFetch(ctx context.Context, node string, c *tasks.Content) 
 		s.writeOut(c.Blob)
 		return s.Blobs.UseTemp(ctx, c.Blob)
 	}
-	return s.fetchBlob(ctx, node, c)
+
+	request := s.sharedRequest(node, c)
+	request.HasHoles = true
+	f, err := s.Blobs.Fetch(ctx, request)
+	if err == nil {
+		f.KeepForRun(ctx)
+	}
+	return f, err
 }
 
 // isOwnFailure reports whether a download has failed because of this node.
@@ -176,7 +182,7 @@ func (f *remoteFile) request(method string) (io.ReadCloser, error) {
 	idle := time.AfterFunc(holderIdle+hashing, f.cancel)
 	defer idle.Stop()
 
-	_, url := f.s.at(f.content.Holder, &f.content)
+	url := urlOf(f.content.Holder, f.content.Blob)
 	req, err := http.NewRequestWithContext(f.ctx, method, url+"?"+intactParameter, nil)
 	if err != nil {
 		return nil, err

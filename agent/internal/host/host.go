@@ -3,6 +3,8 @@
 package host
 
 import (
+	"context"
+	"io"
 	"log/slog"
 	"time"
 
@@ -42,6 +44,8 @@ type Config struct {
 
 	// Submitters is passed on as workdir.Config.Submitters.
 	Submitters offered.Submitters
+	// Follow is used as workdir.Config.Follow.
+	Follow func(ctx context.Context, tree string) (io.ReadCloser, error)
 
 	Logger    *slog.Logger
 	Fallbacks *fallback.Log

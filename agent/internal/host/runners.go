@@ -53,6 +53,7 @@ func OpenRunners(cfg *Config, secured bool, functions *function.Registry) (*Runn
 	}
 
 	r.Work = workConfig(cfg, r.supervisor)
+	r.Work.Follow = cfg.Follow
 	r.Work.Layouts.SetFallbacks(cfg.Fallbacks)
 	if cfg.Network == port.Machine { // with a test network, waiting for a helper process would stop the clock
 		r.Work.Projects = workdir.NewProjects(r.Work.Root, cfg.User, cfg.Private)

@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 	"io"
-	"net/http"
 	"time"
 
 	"github.com/scagent/scagent/agent/internal/content"
@@ -43,16 +42,16 @@ func (svc *Service) OpenKeptResult(ctx context.Context, task tasks.ID, hash, nam
 	ctx, cancel := o.WhilePresent(ctx, pool.ID)
 	defer cancel()
 
-	client := &http.Client{Transport: o.Pool.Transport}
-	kin := blob.Kin{Family: blob.OwnFamily, Name: name}
-	if isTree := name == "."; isTree {
-		kin.Name = ""
+	request := blob.Request{Name: hash, Size: blob.UnknownSize, OnlyIfSimilar: true}
+	request.From = func(name string, _ bool) blob.Route {
+		return blob.Route{URL: "http://" + pool.ID + content.Path + name, Transport: o.Pool.Transport}
 	}
-	if err := o.Blobs.Complete(ctx, client, "http://"+pool.ID+content.Path+hash, hash, kin); err != nil {
-		return nil
+	request.Kin = blob.Kin{Family: blob.OwnFamily, OnAnyLink: true}
+	if isTree := name == "."; !isTree {
+		request.Kin.Name = name
 	}
 
-	f, _, err := o.Blobs.Get(hash)
+	f, err := o.Blobs.Fetch(ctx, request)
 	if err != nil {
 		return nil
 	}

@@ -53,7 +53,7 @@ func (l layerStore) copyFromKeepers(ctx context.Context, hash string) bool {
 	owners := l.svc.cfg.Owners()
 	for _, pool := range owners.presentPools() {
 		err := owners.Pool.Call(ctx, http.MethodGet, pool, content.Path+hash, nil, func(body io.Reader) error {
-			_, _, err := l.put(blob.WithSize(ctx, sizeOfAnswer(body)), body)
+			_, _, err := l.put(ctx, blob.Sized(body, sizeOfAnswer(body)))
 			return err
 		})
 		if err == nil {
@@ -74,7 +74,7 @@ func (l layerStore) HasLayer(ctx context.Context, hash string) (bool, error) {
 
 // PutLayer implements api.LayerStore.
 func (l layerStore) PutLayer(ctx context.Context, r io.Reader, size int64) (hash string, err error) {
-	hash, _, err = l.put(blob.WithSize(ctx, size), r)
+	hash, _, err = l.put(ctx, blob.Sized(r, size))
 	return hash, err
 }
 

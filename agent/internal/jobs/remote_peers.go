@@ -70,9 +70,24 @@ func refusalOf(res *http.Response) error {
 	return e
 }
 
-// Origin returns a source for the blobs that node serves below path.
-func (p Peers) Origin(node, path string) *blob.Origin {
-	return &blob.Origin{Transport: p.Transport, Header: p.Header, Host: node, Path: path, Refusal: refusalOf}
+// Request returns the request for a blob that node serves below path. The download counts as a put.
+func (p Peers) Request(node, path, hash string, limit int64) blob.Request {
+	from := func(name string, _ bool) blob.Route {
+		return blob.Route{URL: "http://" + node + path + name, Transport: withHeader{p.Transport, p.Header}, Refusal: refusalOf}
+	}
+	return blob.Request{Name: hash, Size: blob.UnknownSize, Limit: max(limit, 1), From: from, IsPut: true}
+}
+
+// withHeader is a transport that adds headers to each request.
+type withHeader struct {
+	http.RoundTripper
+	header http.Header
+}
+
+func (t withHeader) RoundTrip(req *http.Request) (*http.Response, error) {
+	req = req.Clone(req.Context())
+	maps.Copy(req.Header, t.header)
+	return t.RoundTripper.RoundTrip(req)
 }
 
 // answerBody is the body that Call passes to a function.

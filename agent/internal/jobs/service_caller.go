@@ -117,20 +117,21 @@ func senderOf(ctx context.Context) *sender {
 }
 
 // copyBlob copies a blob from the sender into the keepers' store.
-func (s *sender) copyBlob(ctx context.Context, hash string) error {
+func (s *sender) copyBlob(ctx context.Context, hash string, kin blob.Kin) error {
 	if err := s.openTicket(ctx); err != nil {
 		return err
 	}
 
-	err := s.blobs.Pull(ctx, s.peers.Origin(s.node, content.Path), hash, content.MaxBytes)
-	if isConnectionLost(err) { // the ticket is open, so the sender repeats its request
+	request := s.peers.Request(s.node, content.Path, hash, content.MaxBytes)
+	request.Kin = kin
+	_, err := s.blobs.Download(ctx, request) // the blob is held, because copying the other files may take longer than blob.Grace
+	if isConnectionLost(err) {               // the ticket is open, so the sender repeats its request
 		return notAccepted(uploadBroken)
 	}
 	if err != nil {
 		return err
 	}
 
-	s.blobs.Hold(hash) // copying the other files may take longer than blob.Grace
 	s.fetched = append(s.fetched, hash)
 	return nil
 }

@@ -37,11 +37,11 @@ func TestSenderRepeatsSubmissionOnlyIfItsConnectionBroke(t *testing.T) {
 			defer store.Close()
 
 			answer := func(*http.Request) (*http.Response, error) {
-				return &http.Response{StatusCode: c.status, ContentLength: -1, Body: io.NopCloser(iotest.ErrReader(c.bodyErr))}, nil
+				return &http.Response{StatusCode: c.status, ContentLength: 100, Body: io.NopCloser(iotest.ErrReader(c.bodyErr))}, nil
 			}
 			s := &sender{node: "laptop", blobs: store, peers: Peers{Transport: answerFunc(answer)}}
 
-			err = s.copyBlob(t.Context(), strings.Repeat("a", 64))
+			err = s.copyBlob(t.Context(), strings.Repeat("a", 64), blob.Kin{})
 			if err == nil || isLeaderLost(err) != c.isRepeated {
 				t.Errorf("copyBlob = %v; want an error, and a repetition: %v", err, c.isRepeated)
 			}

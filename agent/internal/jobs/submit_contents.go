@@ -101,7 +101,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 
 	f, size, err := c.b.OpenBlob(to.Blob)
 	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
-		if err = s.copyBlob(c.transferContext(), to.Blob); err == nil {
+		if err = s.copyBlob(c.ctx, to.Blob, blob.Kin{OnAnyLink: c.isPart}); err == nil {
 			f, size, err = c.b.OpenBlob(to.Blob)
 			s.noteCopied(to.Blob, size)
 		}
@@ -120,13 +120,4 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	f.Close()
 	to.Size = size
 	return nil
-}
-
-// transferContext returns the context for copying the current content to the keepers. For part of a
-// project, it lets them reuse files from the project's earlier versions and results.
-func (c *converter) transferContext() context.Context {
-	if !c.isPart {
-		return c.ctx
-	}
-	return blob.WithKin(c.ctx, blob.Kin{Family: "projects"}) // keepers have only one family
 }

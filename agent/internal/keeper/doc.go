@@ -52,7 +52,7 @@
 //
 // Heartbeats and votes don't queue behind log entries (lane.go). Timeouts grow with the measured
 // round-trip time (distance.go). When a file has changed, only the missing chunks are transferred,
-// and an interrupted download resumes (bases.go, blob.Store.Pull).
+// and an interrupted download resumes (bases.go, blob.Store.Download).
 //
 // # Trust
 //

@@ -81,7 +81,10 @@ func (r *replica) downloadWithin(node, hash string, room int64) error {
 	peers.Header = peers.Header.Clone()
 	peers.Header.Set(roomHeader, strconv.FormatInt(room, 10))
 
-	err := r.files.store.Pull(ctx, peers.Origin(node, Path+"files/"), hash, min(room, 1<<62))
+	_, err := r.files.store.Download(ctx, peers.Request(node, Path+"files/", hash, room))
+	if err == nil {
+		r.files.store.Release(hash) // it stays for blob.Grace, and fetch holds it for the replica
+	}
 	if errors.Is(err, blob.ErrTooLarge) {
 		return fmt.Errorf("%w: the file is larger than the %d bytes available; hint: free some space on that host", blob.ErrFull, room)
 	}

@@ -28,6 +28,8 @@ const (
 	fetchInterval = 500 * time.Millisecond
 	// maxSyncTries is how often Term.Sync asks the keepers for one file.
 	maxSyncTries = 20
+	// maxSyncs is how many blobs of a tree Term.Sync passes on at once.
+	maxSyncs = 16
 	// maxFetches is how many missing files are fetched at once.
 	maxFetches = 4
 	// spareTime is how long an unlisted file is kept while there is a leader, in case a log entry

@@ -11,11 +11,21 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"golang.org/x/sync/errgroup"
 )
 
 // Sync blocks until a majority of the keepers have a file on disk. The master calls it before
 // writing a record that refers to the file. If disks are full, the error wraps blob.ErrFull.
-func (t *Term) Sync(hash string) (err error) {
+func (t *Term) Sync(name string) error {
+	var syncs errgroup.Group
+	syncs.SetLimit(maxSyncs)
+	for _, hash := range t.r.files.store.BlobsOf(name) { // the other keepers store the blobs of a tree like any files
+		syncs.Go(func() error { return t.syncFile(hash) })
+	}
+	return syncs.Wait()
+}
+
+func (t *Term) syncFile(hash string) (err error) {
 	for range maxSyncTries {
 		err = t.spread(hash)
 		if err == nil {

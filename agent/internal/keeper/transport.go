@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -68,7 +67,7 @@ var errBusy = &api.Error{Code: api.CodeCannotKeep, Message: "this keeper is busy
 //   - GET files/SHA256 returns one of the replica's files, or 507 if it is larger than the header
 //     Scagent-Room allows.
 //   - POST files/SHA256 tells the keeper to fetch that file from the caller.
-//   - GET files/SHA256/outline, …/chunks and …/listing, and POST …/ranges and …/filechunks, return
+//   - GET files/SHA256/outline and …/files, and POST …/ranges and …/filechunks, return
 //     parts of a file, as for blobs (see content.Store.ServeHTTP).
 //
 // The first three have JSON bodies. The others require the header Scagent-Keeper. Its value is the
@@ -259,7 +258,7 @@ func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
 	}
 
 	// The receiver compares the hash.
-	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-	squeeze.Serve(w, req, func(w http.ResponseWriter) { io.CopyN(w, f, size) })
+	w.Header().Set("Content-Type", "application/octet-stream")
+	squeeze.Serve(w, req, func(w http.ResponseWriter) { http.ServeContent(w, req, "", time.Time{}, f) })
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -203,7 +204,7 @@ func (w *world) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 }
 
 // open waits for a leader that has the input of a task.
-func (w *world) open(ctx context.Context, _ string, c *tasks.Content) (io.ReadCloser, error) {
+func (w *world) open(ctx context.Context, _ string, c *tasks.Content, _ blob.Kin) (io.ReadCloser, error) {
 	for {
 		for _, p := range w.running() {
 			if f, _, err := p.term.Blobs().Get(c.Blob); err == nil {

@@ -193,7 +193,7 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 	s.Task.Discard = omit.Resolve(omit.Dir{Path: o.located.Path, Name: "."}, o.discard)
 	s.Project = &taskbuild.Project{Outputs: o.ownOutputs, KeepsChanges: true, Warn: o.warn}
 	s.Project.LeavesRestToWorker = o.projectRoot == "." || o.projectRoot == "./"
-	s.Project.AllowsLooseFiles = len(o.JobInputs) == 0 && len(o.Flags.Given("key", "limit")) == 0 // keepers would store such a job
+
 	if o.Flags.IsSet("project-max") {
 		s.Project.MaxBytes = int64(o.projectMax)
 	}

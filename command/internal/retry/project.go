@@ -9,9 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/projectdir"
-	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/agent/files/taskbuild"
-	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
@@ -48,7 +46,6 @@ func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.Retr
 	rules.Project.Warn = r.env.WarnOf
 	rules.ByHash = true
 	r.builder = taskbuild.New(rules)
-	r.builder.UseCache(&transfer.FileCache{Agent: r.client, Sums: sums.Open("")})
 	if err := r.builder.Read(); err != nil {
 		return jobflags.ExplainSize(r.env, err)
 	}

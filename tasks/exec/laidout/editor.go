@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"golang.org/x/sync/errgroup"
 )
 
 var (
@@ -253,7 +253,7 @@ func (e *editor) complete() error {
 	}
 
 	var files []string // files whose state must be recorded again
-	var written []string
+	var written, retimed []string
 	for name := range e.pending {
 		had, wanted := e.has[name], e.plan.entry(name)
 		if wanted == nil {
@@ -271,13 +271,17 @@ func (e *editor) complete() error {
 			written = append(written, name)
 		case wanted.takesNewTime():
 			files = append(files, name)
-			err = e.setTime(wanted, now)
-		}
-		if err != nil {
-			return err
+			retimed = append(retimed, name)
 		}
 	}
 
+	setTime := func(parent *os.Root, name string) error {
+		t := e.has[name].timeAt(now)
+		return parent.Chtimes(path.Base(name), t, t)
+	}
+	if err := e.inParents(retimed, setTime); err != nil {
+		return err
+	}
 	if err := e.giveFiles(written); err != nil {
 		return err
 	}
@@ -327,11 +331,16 @@ func depthOf(name string) int {
 }
 
 func (e *editor) setTime(entry *Entry, now time.Time) error {
-	t := entry.ModTime
-	if t.IsZero() {
-		t = now
-	}
+	t := entry.timeAt(now)
 	return e.root.Chtimes(entry.Name, t, t)
+}
+
+// timeAt returns the modification time that an entry gets if it is laid out at now.
+func (e *Entry) timeAt(now time.Time) time.Time {
+	if e.ModTime.IsZero() {
+		return now
+	}
+	return e.ModTime
 }
 
 func (e *editor) give(name string) error {
@@ -341,37 +350,40 @@ func (e *editor) give(name string) error {
 	return nil
 }
 
-// giveFiles gives files to the task's user. It opens each directory once, because a Root walks the whole path for every call.
+// giveFiles gives files to the task's user.
 func (e *editor) giveFiles(names []string) error {
 	u := e.cache.cfg.User
 	if u == nil {
 		return nil
 	}
-
-	byDir := map[string][]string{}
-	for _, name := range names {
-		byDir[parentOf(name)] = append(byDir[parentOf(name)], path.Base(name))
-	}
-
-	for dir, files := range byDir {
-		if err := giveAll(e.root, dir, files, u); err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.inParents(names, func(parent *os.Root, name string) error {
+		return parent.Lchown(path.Base(name), int(u.UID), int(u.GID))
+	})
 }
 
-func giveAll(root *os.Root, dir string, files []string, u *process.User) error {
-	parent, err := root.OpenRoot(dir)
-	if err != nil {
-		return err
+// inParents calls do for each name, with its open parent directory. It opens each directory once,
+// because a Root walks the whole path for every call, and works on several at a time.
+func (e *editor) inParents(names []string, do func(parent *os.Root, name string) error) error {
+	byDir := map[string][]string{}
+	for _, name := range names {
+		byDir[parentOf(name)] = append(byDir[parentOf(name)], name)
 	}
-	defer parent.Close()
 
-	for _, name := range files {
-		if err := parent.Lchown(name, int(u.UID), int(u.GID)); err != nil {
+	var dirs errgroup.Group
+	dirs.SetLimit(maxFills())
+	for dir, names := range byDir {
+		dirs.Go(func() error {
+			parent, err := e.root.OpenRoot(dir)
+			if err != nil {
+				return err
+			}
+			defer parent.Close()
+
+			for i := 0; i < len(names) && err == nil; i++ {
+				err = do(parent, names[i])
+			}
 			return err
-		}
+		})
 	}
-	return nil
+	return dirs.Wait()
 }

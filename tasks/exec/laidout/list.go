@@ -22,8 +22,9 @@ type List struct {
 	Apart   []Entry // files that the tree lists without including their contents
 }
 
-// seed is secret, so nobody can make different contents with the same sum.
-var seed = maphash.MakeSeed()
+// The seeds are secret, so nobody can make different contents with the same sum. sumSeed is for
+// files that are known by their SHA-256.
+var seed, sumSeed = maphash.MakeSeed(), maphash.MakeSeed()
 
 // ContentOf returns the Entry.Content value for a file with the content c.
 func ContentOf(c *tasks.Content) uint64 {
@@ -54,19 +55,15 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 			continue
 		}
 
-		var sum maphash.Hash
-		sum.SetSeed(seed)
-		sum.WriteString(e.Target)
-		n, err := io.CopyBuffer(&sum, r, buffer)
-		if err != nil {
+		entry := Entry{Name: path.Join(sub, e.Name), Mode: e.Mode, ModTime: e.ModTime, Bytes: r.DataBytes()}
+		if entry.Content, err = contentOf(r, &e, buffer); err != nil {
 			return nil, err
 		}
 
-		entry := Entry{Name: path.Join(sub, e.Name), Mode: e.Mode, ModTime: e.ModTime, Bytes: n, Content: sum.Sum64()}
 		switch {
 		case e.Apart: // the tree doesn't include its bytes
 			entry.Content = sumOf(ContentOf(source), e.Name)
-		case e.Mode.IsRegular() && n != e.Size: // sparse files can have the same bytes at different offsets
+		case e.Mode.IsRegular() && entry.Bytes != e.Size: // sparse files can have the same bytes at different offsets
 			entry.Content = sumOf(entry.Content, e.Size, r.DataRanges())
 		}
 		entry.list = list
@@ -84,6 +81,20 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 		}
 	}
 	return nil, context.Cause(ctx)
+}
+
+// contentOf returns the Entry.Content value for the current entry of r. It doesn't read a file that a
+// manifest describes.
+func contentOf(r *filetree.Reader, e *filetree.Entry, buffer []byte) (uint64, error) {
+	if sum, isKnown := r.Sum(); isKnown {
+		return maphash.Bytes(sumSeed, sum[:]), nil
+	}
+
+	var sum maphash.Hash
+	sum.SetSeed(seed)
+	sum.WriteString(e.Target)
+	_, err := io.CopyBuffer(&sum, r, buffer)
+	return sum.Sum64(), err
 }
 
 // addLinks adds an entry for each additional name of a hard-linked file.

@@ -39,6 +39,8 @@ type Config struct {
 	// Projects mounts a project at the path that it has on the submitter's host. If it is nil,
 	// tasks see the project only in their work directories.
 	Projects *Projects
+	// Follow opens a tree with a manifest while tasks.Attempt.Open is still downloading it. It may be nil.
+	Follow func(ctx context.Context, tree string) (io.ReadCloser, error)
 	// HomeCaches preserves the caches in HOME for a project's next task. If it is nil, they are
 	// deleted with each task.
 	HomeCaches *HomeCaches

@@ -83,7 +83,6 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	}
 
 	var links []*tasks.Input
-	loose := newLooseCopies(a.Task)
 	for i := range inputs {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -109,9 +108,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 			if !in.ModTime.IsZero() && d.layout.lacks(name) {
 				u.Later(filetree.Entry{Name: name, ModTime: in.ModTime})
 			}
-			if isLoose := loose.take(in); !isLoose {
-				err = d.putFile(ctx, a, root, in)
-			}
+			err = d.putFile(ctx, a, root, in)
 		case fs.ModeDir:
 			u.Later(filetree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), filetree.ParentMode), ModTime: in.ModTime})
 			err = putDir(root, name, in)
@@ -125,9 +122,6 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		}
 	}
 
-	if err := loose.put(ctx, d, a, root); err != nil {
-		return err
-	}
 	if err := putLinks(root, links); err != nil {
 		return err
 	}

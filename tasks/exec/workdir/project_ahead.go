@@ -1,79 +1,128 @@
 package workdir
 
 import (
+	"cmp"
 	"context"
+	"io"
+	"path"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/filetree"
+	"golang.org/x/sync/errgroup"
 )
 
-// Unpacking many small files takes seconds, and so does downloading them over a slow link. To
-// overlap the two, a project's first attempt unpacks the parts that are already downloaded into a
-// cached directory, as if they were an earlier version of the project. When the attempt then gets
-// that directory, only the last parts are missing.
-
-// maxKnownProjects limits how many projects Projects.noteUse remembers.
-const maxKnownProjects = 4096
-
-// projectUse says whether a worker has started or finished downloading a project.
-type projectUse uint8
+// Unpacking many small files takes seconds, and so does downloading them over a slow link. To overlap
+// the two, a project's first attempt unpacks the files into a cached directory as they arrive. It
+// then gets that directory like any later attempt.
 
 const (
-	isNew projectUse = iota
-	isArriving
-	hasArrived
+	// maxKnownProjects limits how many projects Projects.isFirstUse remembers.
+	maxKnownProjects = 4096
+
+	// aheadDelay is how long the download must have taken before the unpacking begins.
+	aheadDelay = 200 * time.Millisecond
+
+	// maxOpenings is how many trees of a project are downloaded at once.
+	maxOpenings = 4
 )
 
-// holdProject downloads an attempt's project, and keeps it in the cache until release is called. If
-// the project is new to this worker, it downloads fewer parts at a time, and may unpack them as
-// they arrive.
+// holdProject downloads an attempt's project, and keeps it in the cache until release is called. It is
+// needed again when the attempt ends, and the master may be unreachable by then.
 func (c *Config) holdProject(ctx context.Context, a *tasks.Attempt, isShown bool) (release func(), err error) {
-	if c.Projects == nil {
-		return holdSentTrees(ctx, a, maxOpenings, nil)
+	// Other attempts wouldn't get the directory, or might find a better one.
+	mayUseDirectory := c.Follow != nil && isShown && !hasEnvironment(a.Task) && a.Task.Callee == nil
+	if parts := partsOf(a.Task); !mayUseDirectory || len(parts) != 1 || !filetree.IsTreeName(parts[0].Blob) || !c.Projects.isFirstUse(c.keyOfCaches(a)) {
+		return holdSentTrees(ctx, a)
 	}
 
-	key := c.keyOfCaches(a)
-	use := c.Projects.noteUse(key, isArriving)
-	if use == hasArrived {
-		return holdSentTrees(ctx, a, maxOpenings, nil)
-	}
+	following, stop := context.WithCancel(ctx)
+	defer stop()
 
-	// Unpack ahead only in this case. Other attempts wouldn't get that directory, or might find a
-	// better one.
-	var layOut func(parts int) error
-	if use == isNew && isShown && !hasEnvironment(a.Task) && a.Task.Callee == nil {
-		layOut = func(parts int) error { return c.layOut(ctx, withFirstParts(a, parts)) }
-	}
+	unpacked := make(chan struct{})
+	ahead := time.AfterFunc(aheadDelay, func() {
+		defer close(unpacked)
+		c.layOut(following, c.withArrivingProject(a)) // if an error persists, the attempt itself will report it
+	})
 
-	release, err = holdSentTrees(ctx, a, firstOpenings, layOut)
-	if err == nil {
-		c.Projects.noteUse(key, hasArrived)
+	if release, err = holdSentTrees(ctx, a); err != nil {
+		stop()
+	}
+	if !ahead.Stop() {
+		<-unpacked
 	}
 	return release, err
 }
 
-// noteUse records progress with a project, and returns the state before.
-func (ps *Projects) noteUse(key string, now projectUse) (before projectUse) {
+// holdSentTrees downloads the parts of an attempt's project, its other trees and its loose files.
+func holdSentTrees(ctx context.Context, a *tasks.Attempt) (release func(), err error) {
+	contents := partsOf(a.Task)
+	for _, layer := range sentLayers(a.Task) {
+		if layer.Tree != nil {
+			contents = append(contents, layer.Tree)
+		}
+	}
+	for _, in := range looseFilesOf(a.Task) {
+		contents = append(contents, &in.Content)
+	}
+
+	held := make([]io.ReadCloser, len(contents))
+	release = func() {
+		for _, content := range held {
+			if content != nil {
+				content.Close()
+			}
+		}
+	}
+
+	openings, running := errgroup.WithContext(ctx)
+	openings.SetLimit(maxOpenings)
+	for i := 0; i < len(contents) && running.Err() == nil; i++ {
+		openings.Go(func() (err error) {
+			if held[i], err = openContent(ctx, a, contents[i], projectContents); err == nil {
+				label(held[i], "a part of "+path.Base(a.Task.Project.Path))
+			}
+			return err
+		})
+	}
+
+	if err := cmp.Or(openings.Wait(), context.Cause(ctx)); err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// isFirstUse reports whether this is the first call for a project. ps may be nil.
+func (ps *Projects) isFirstUse(key string) bool {
+	if ps == nil {
+		return false
+	}
+
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 
-	before = ps.used[key]
-	if before == isNew && len(ps.used) >= maxKnownProjects {
+	if ps.used[key] {
+		return false
+	}
+	if len(ps.used) >= maxKnownProjects {
 		clear(ps.used)
 	}
-	ps.used[key] = max(before, now)
-	return before
+	ps.used[key] = true
+	return true
 }
 
-// withFirstParts returns a copy of the attempt, for the same owner, whose only inputs are the first
-// count parts of the project.
-func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
+// withArrivingProject returns a copy of the attempt, for the same owner, whose only input is the
+// project. It reads that while it is being downloaded.
+func (c *Config) withArrivingProject(a *tasks.Attempt) *tasks.Attempt {
 	t := a.Task
 	parts := slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !project.IsPart(in) })
 
 	own := *a
-	own.Task = &tasks.Task{Added: tasks.Added{Owner: t.Owner, By: t.By, Project: t.Project}, Inputs: parts[:min(count, len(parts))]}
+	own.Task = &tasks.Task{Added: tasks.Added{Owner: t.Owner, By: t.By, Project: t.Project}, Inputs: parts}
+	own.Open = func(ctx context.Context, part *tasks.Content) (io.ReadCloser, error) { return c.Follow(ctx, part.Blob) }
 	return &own
 }
 

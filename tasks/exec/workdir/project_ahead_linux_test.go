@@ -1,15 +1,15 @@
 package workdir
 
 import (
-	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,38 +23,49 @@ import (
 
 func contentsOfPart(number int) string { return strings.Repeat(fmt.Sprint(number), 100_000) }
 
-// slowAttempt returns an attempt whose part N has the file N, and arrives after N minutes.
-func slowAttempt(t *testing.T, parts int) *tasks.Attempt {
-	a := &tasks.Attempt{Task: &tasks.Task{Added: tasks.Added{Project: &tasks.Project{}}}}
-	packed := map[string][]byte{}
+// slowAttempt returns an attempt whose project has the files 0 to 2. File N arrives after N minutes.
+// It sets cfg.Follow.
+func slowAttempt(t *testing.T, cfg *Config) *tasks.Attempt {
+	dir := t.TempDir()
+	w := filetree.NewManifestWriter()
 	arrival := map[string]time.Time{}
 
-	for i := range parts {
-		file := filepath.Join(t.TempDir(), "file")
-		if err := os.WriteFile(file, []byte(contentsOfPart(i)), 0o644); err != nil {
-			t.Fatal(err)
-		}
-
-		var part bytes.Buffer
-		w := filetree.NewWriter(&part)
-		if err := errors.Join(filetree.NewPacker(w).Add(file, fmt.Sprint(i)), w.Close()); err != nil {
-			t.Fatal(err)
-		}
-
-		hash := fmt.Sprintf("%064d", i)
-		packed[hash] = part.Bytes()
+	for i := range 3 {
+		data := []byte(contentsOfPart(i))
+		sum := sha256.Sum256(data)
+		hash := hex.EncodeToString(sum[:])
 		arrival[hash] = time.Now().Add(time.Duration(i)*time.Minute + time.Second)
-		a.Task.Inputs = append(a.Task.Inputs, tasks.Input{Name: project.PartName(i), Content: tasks.Content{Blob: hash, Size: int64(part.Len())}})
+
+		w.AddMember(filetree.Member{Hash: hash, Size: int64(len(data))})
+		err := w.AddFile(&filetree.Entry{Name: fmt.Sprint(i), Mode: 0o644, ModTime: time.Unix(1, 0)}, filetree.Layout{Size: int64(len(data))}, sum)
+		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, hash), data, 0o600)); err != nil {
+			t.Fatal(err)
+		}
 	}
 
-	a.Open = func(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {
-		time.Sleep(time.Until(arrival[c.Blob]))
-		return io.NopCloser(bytes.NewReader(packed[c.Blob])), nil
+	encoded := w.Encode()
+	m, err := filetree.ParseManifest(encoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	cfg.Follow = func(context.Context, string) (io.ReadCloser, error) {
+		return filetree.NewStream(m.Size, func() (*filetree.Manifest, error) { return m, nil }, func(member filetree.Member) (*os.File, error) {
+			time.Sleep(time.Until(arrival[member.Hash]))
+			return os.Open(filepath.Join(dir, member.Hash))
+		}), nil
+	}
+
+	part := tasks.Input{Name: project.PartName(0), Content: tasks.Content{Blob: filetree.TreeNameOf(encoded), Size: m.Size}}
+	a := &tasks.Attempt{Task: &tasks.Task{Added: tasks.Added{Project: &tasks.Project{}}, Inputs: []tasks.Input{part}}}
+	a.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
+		time.Sleep(time.Until(arrival[m.Members[2].Hash]))
+		return cfg.Follow(ctx, c.Blob)
 	}
 	return a
 }
 
-func TestFirstAttemptUnpacksPartsWhileOthersArrive(t *testing.T) {
+func TestFirstAttemptUnpacksFilesWhileOthersArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		top := t.TempDir()
 		cfg := &Config{Root: top + "/work"}
@@ -62,17 +73,19 @@ func TestFirstAttemptUnpacksPartsWhileOthersArrive(t *testing.T) {
 		cfg.Layouts = NewLayouts(cfg.Root, nil, budget.New(budget.Config{Dir: top, Bytes: 1 << 30}))
 		defer cfg.Layouts.Close()
 
-		a := slowAttempt(t, 3)
+		idleFiles := filepath.Join(cfg.Root, "laid-out", "*", ProjectName, "*")
+		time.AfterFunc(90*time.Second, func() {
+			if early, _ := filepath.Glob(filepath.Join(cfg.Root, "*", upperName, ProjectName, "[01]")); len(early) != 2 {
+				t.Errorf("while the last file arrives, the others are %q; want two", early)
+			}
+		})
+
+		a := slowAttempt(t, cfg)
 		release, err := cfg.holdProject(t.Context(), a, true)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer release()
-
-		idleFiles := filepath.Join(cfg.Root, "laid-out", "*", ProjectName, "*")
-		if early, _ := filepath.Glob(idleFiles); len(early) != 2 {
-			t.Errorf("at the end of the download, the files are %q; want those of two parts", early)
-		}
 
 		out := RunIn(t.Context(), cfg, a, View{Sub: ProjectName}, func(d *Dir, _ *process.Spec) tasks.Outcome {
 			if unused, _ := filepath.Glob(idleFiles); len(unused) > 0 {
@@ -87,53 +100,6 @@ func TestFirstAttemptUnpacksPartsWhileOthersArrive(t *testing.T) {
 		})
 		if out.Code != tasks.OK {
 			t.Errorf("RunIn = %v: %s", out.Code, out.Text)
-		}
-
-		// Laying out ahead again would remove files from the complete directory.
-		again, err := cfg.holdProject(t.Context(), slowAttempt(t, 3), true)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer again()
-
-		if files, _ := filepath.Glob(idleFiles); len(files) != 3 {
-			t.Errorf("after a later download, the files are %q; want all three", files)
-		}
-	})
-}
-
-func TestPartsOfNewProjectArriveInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cfg := &Config{Root: t.TempDir()}
-		cfg.Projects = NewProjects(cfg.Root, nil, nil)
-
-		for _, want := range []int{firstOpenings, maxOpenings} {
-			a := slowAttempt(t, 12)
-			var mu sync.Mutex
-			open, most := 0, 0
-			count := func(n int) {
-				mu.Lock()
-				defer mu.Unlock()
-				open += n
-				most = max(most, open)
-			}
-
-			download := a.Open
-			a.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
-				count(1)
-				defer count(-1)
-				return download(ctx, c)
-			}
-
-			release, err := cfg.holdProject(t.Context(), a, false)
-			if err != nil {
-				t.Fatal(err)
-			}
-			release()
-
-			if most != want {
-				t.Errorf("%d parts were fetched at once, want %d", most, want)
-			}
 		}
 	})
 }

@@ -256,6 +256,9 @@ func idOfPart(part *tasks.Content) string {
 	return fmt.Sprintf("%x", sha256.Sum256(part.Inline))
 }
 
+// checksums remembers the filetimes.File.Sum of files.
+var checksums filetree.Memo[uint32]
+
 // readFilesOfPart lists the files and directories of a part. Tools follow links, so the times of links don't matter.
 func readFilesOfPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content) (files []filetimes.File, _ error) {
 	from, err := openContent(ctx, a, part, projectContents)
@@ -276,11 +279,15 @@ func readFilesOfPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content)
 			continue
 		}
 
-		sum := crc32.NewIEEE()
-		if _, err := io.CopyBuffer(sum, r, buffer); err != nil {
+		sum, err := checksums.Of(r, "", func() (uint32, error) {
+			sum := crc32.NewIEEE()
+			_, err := io.CopyBuffer(sum, r, buffer)
+			return sum.Sum32(), err
+		})
+		if err != nil {
 			return nil, err
 		}
-		files = append(files, filetimes.File{Name: e.Name, Size: e.Size, Sum: sum.Sum32(), IsDir: e.Mode.IsDir(), Sent: e.ModTime.UnixNano()})
+		files = append(files, filetimes.File{Name: e.Name, Size: e.Size, Sum: sum, IsDir: e.Mode.IsDir(), Sent: e.ModTime.UnixNano()})
 	}
 	return nil, context.Cause(ctx)
 }

@@ -41,7 +41,7 @@ type Projects struct {
 
 	mu     sync.Mutex
 	probes map[[2]string]pathProbe // by Path and Alias
-	used   map[string]projectUse   // by Config.keyOfCaches
+	used   map[string]bool         // by Config.keyOfCaches
 }
 
 type pathProbe struct {
@@ -59,7 +59,7 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 		timesShowWrites: sync.OnceValue(func() bool { return changes.TimesShowWrites(root) }),
 		canProtect:      sync.OnceValue(func() bool { return sandbox.ProbeProtection() == nil }),
 		probes:          map[[2]string]pathProbe{},
-		used:            map[string]projectUse{},
+		used:            map[string]bool{},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"io/fs"
@@ -46,8 +47,8 @@ type sentEntry struct {
 	contents []byte // set only if isComparedGitFile is true
 }
 
-// sentSearch looks up entries in the files that were uploaded for a task. It hashes only the wanted
-// entries, and reads only the parts that may contain them.
+// sentSearch looks up entries in the files that were uploaded for a task. It reads only the data of
+// the wanted entries.
 type sentSearch struct {
 	ctx    context.Context
 	a      *tasks.Attempt
@@ -120,7 +121,7 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 
 	firstNames := map[string]string{} // maps each wanted hard link to its file's first name
 	listed := map[string]bool{}
-	err := s.read(packed, packed.Len(), func(r *filetree.Reader, e *filetree.Entry) error {
+	err := s.read(packed, nil, func(r *filetree.Reader, e *filetree.Entry) error {
 		if e.Same == "" {
 			listed[e.Name] = true
 			return s.addIfWanted(r, e, true)
@@ -155,7 +156,7 @@ func (s *sentSearch) searchListedParts(parts []*tasks.Content) error {
 		if extents == nil {
 			continue
 		}
-		if err := s.readOnly(parts[i], extents, parts[i].Len(), add); err != nil {
+		if err := s.read(parts[i], extents, add); err != nil {
 			return err
 		}
 	}
@@ -163,37 +164,13 @@ func (s *sentSearch) searchListedParts(parts []*tasks.Content) error {
 }
 
 func (s *sentSearch) searchParts(parts []*tasks.Content) error {
-	names := slices.SortedFunc(maps.Keys(s.wanted), project.Compare)
-	for _, part := range slices.Backward(parts) {
-		if len(names) == 0 {
-			break
-		}
-
-		// A part can contain only names from its first entry on.
-		begin := len(names)
-		err := s.read(part, 0, func(_ *filetree.Reader, first *filetree.Entry) error {
-			begin, _ = slices.BinarySearchFunc(names, first.Name, project.Compare)
-			return io.EOF
-		})
-		if err == nil && begin < len(names) {
-			err = s.searchPart(part, names[len(names)-1])
-		}
-		if err != nil {
+	add := func(r *filetree.Reader, e *filetree.Entry) error { return s.addIfWanted(r, e, false) }
+	for i := 0; i < len(parts) && len(s.wanted) > 0; i++ {
+		if err := s.read(parts[i], nil, add); err != nil {
 			return err
 		}
-		names = names[:begin]
 	}
 	return nil
-}
-
-// searchPart searches one part, and stops after the name last.
-func (s *sentSearch) searchPart(part *tasks.Content, last string) error {
-	return s.read(part, part.Len(), func(r *filetree.Reader, e *filetree.Entry) error {
-		if project.Compare(e.Name, last) > 0 {
-			return io.EOF
-		}
-		return s.addIfWanted(r, e, false)
-	})
 }
 
 func (s *sentSearch) addIfWanted(r *filetree.Reader, e *filetree.Entry, isAdded bool) (err error) {
@@ -207,12 +184,14 @@ func (s *sentSearch) addIfWanted(r *filetree.Reader, e *filetree.Entry, isAdded 
 		sent.modTime = taskTimesOf(s.ctx).of(e.Name, e.ModTime)
 	}
 
-	switch {
+	switch sum, isKnown := r.Sum(); {
 	case !e.Mode.IsRegular():
 	case isComparedGitFile(e.Name, e.Size):
 		var contents bytes.Buffer
 		sent.Sum, err = filetree.SumOf(io.TeeReader(r.File(e), &contents))
 		sent.contents = contents.Bytes()
+	case isKnown && r.DataRanges() == nil:
+		sent.Sum = hex.EncodeToString(sum[:])
 	default:
 		sent.Sum, err = filetree.SumOf(r.File(e))
 	}
@@ -221,22 +200,16 @@ func (s *sentSearch) addIfWanted(r *filetree.Reader, e *filetree.Entry, isAdded 
 	return err
 }
 
-// read calls do for each entry of a packed tree, until do returns io.EOF. bytes is roughly how much
-// it expects to read.
-func (s *sentSearch) read(packed *tasks.Content, bytes int64, do func(*filetree.Reader, *filetree.Entry) error) error {
-	return s.readOnly(packed, nil, bytes, do)
-}
-
-// readOnly calls do for the entries at the given extents of a packed tree, or for all entries if
-// only is nil. It stops when do returns io.EOF.
-func (s *sentSearch) readOnly(packed *tasks.Content, only []filetree.Extent, bytes int64, do func(*filetree.Reader, *filetree.Entry) error) error {
+// read calls do for the entries at the given extents of a packed tree, or for all entries if
+// only is nil.
+func (s *sentSearch) read(packed *tasks.Content, only []filetree.Extent, do func(*filetree.Reader, *filetree.Entry) error) error {
 	from, err := openContent(s.ctx, s.a, packed, projectContents)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
 
-	for r := filetree.NewReaderOfSize(extract(from, only), bytes); s.ctx.Err() == nil; {
+	for r := filetree.NewReaderOfSize(extract(from, only), packed.Len()); s.ctx.Err() == nil; {
 		e, note, err := r.Next()
 		if err == nil && note == "" {
 			err = do(r, &e)

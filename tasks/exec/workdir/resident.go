@@ -10,12 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // IsOwnInput reports whether the named input belongs to a single function call, as opposed to being
@@ -189,20 +191,22 @@ type opener = func(context.Context, *tasks.Content) (io.ReadCloser, error)
 // the agent's permissions.
 func openAsAgent(open opener) opener {
 	return func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
-		r, w := io.Pipe()
-		opened := make(chan error)
-		go func() {
-			from, err := open(ctx, c)
-			opened <- err
-			if err != nil {
-				return
-			}
+		var from io.ReadCloser
+		var err error
+		var opening sync.WaitGroup
+		opening.Go(func() { from, err = open(ctx, c) })
+		opening.Wait()
+		if err != nil || filetree.IsTreeName(c.Blob) { // a tree opens its own files in the same way
+			return from, err
+		}
 
-			_, err = io.Copy(w, from)
+		r, w := io.Pipe()
+		go func() {
+			_, err := io.Copy(w, from)
 			from.Close()
 			w.CloseWithError(err)
 		}()
-		return r, <-opened
+		return r, nil
 	}
 }
 

@@ -1,7 +1,6 @@
 package blob
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -9,135 +8,38 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
+	"github.com/scagent/scagent/tasks/store/listing"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
-
-// A download uses bases only if they supply at least 1/minSavedShare of the blob, because even
-// unrelated trees have a few bytes in common.
-const minSavedShare = 32
 
 // assembly is a plan for building a blob from bases (similar blobs that are already stored) and
 // from downloaded ranges.
 type assembly struct {
-	plan  chunk.Plan
-	close func() // closes the bases
-
-	// These fields are set only if the plan was made from a listing.
-	hash     string // the blob's hash, as computed by the sender
-	isStored bool   // one of the bases has that hash
-	done     func() // called if the assembled blob matches its hash; may be nil
+	plan     chunk.Plan
+	close    func()         // closes the bases
+	hash     string         // the blob's hash, according to the sender
+	isStored bool           // one of the bases has that hash
+	index    *listing.Index // of the blob, so that its next version needn't read it
 }
 
-// planFetch plans how Fetch can build the blob from stored blobs, so that only the differences are
-// downloaded from host. It returns nil if the whole blob should be downloaded.
-func (d *download) planFetch(ctx context.Context, host string) *assembly {
-	if k := kinOf(ctx); k != nil {
-		if a, err := d.planByListing(ctx, k); err == nil && len(d.s.relatives(k)) > 0 {
-			return a
-		}
-	}
-
-	if !d.s.senders.chunksPay(host, d.total-d.size) {
-		d.decline(fallback.BlobFastLink, nil)
-		return nil
-	}
-	candidates := d.s.candidates(host, d.total)
-	if len(candidates) == 0 {
-		d.decline(fallback.BlobNoBase, nil)
-		return nil
-	}
-
-	o, err := d.askOutline(ctx, host, func(io.Reader, int64) error { return ErrCorrupt })
-	if err != nil || o.Size != d.total {
-		d.decline(fallback.BlobNotDescribed, err)
-		return nil // the full download reports the error
-	}
-	return d.plan(ctx, o, candidates)
-}
-
-// askOutline requests the blob's outline (see chunk.Outline) from the sender. If the blob is
-// smaller than chunk.MinBytes, the sender returns its data instead. askOutline then passes the data
-// to small and returns a nil outline.
-func (d *download) askOutline(ctx context.Context, host string, small func(data io.Reader, size int64) error) (o *chunk.Outline, err error) {
-	began := time.Now()
-	err = d.exchange(ctx, d.from, outlinePath, nil, 2*chunk.MinBytes, func(body io.Reader) error {
-		d.s.senders.noteRoundTrip(host, time.Since(began))
-
-		r := bufio.NewReader(body)
-		size, err := chunk.ReadSize(r)
-		if err != nil {
-			return err
-		}
-		if size < chunk.MinBytes {
-			return small(r, size)
-		}
-
-		o, err = chunk.ReadOutline(r, size)
-		return err
-	})
-	return o, err
-}
-
-// plan compares the blob's chunks with the chunks of the candidates that resemble it, and returns a
-// plan that reuses the common ones. It returns nil if there are too few, or if an error occurs.
-func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sentBlob) *assembly {
-	if len(candidates) == 0 {
-		d.decline(fallback.BlobNoBase, nil)
-		return nil
-	}
-
-	bases := d.s.chooseBases(ctx, o, candidates)
-	if len(bases) == 0 {
-		d.decline(fallback.BlobLittleInCommon, nil)
-		return nil
-	}
-
-	// Split the bases into chunks while the sender does the same with the blob.
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	cut := make([]chunk.Base, len(bases))
-	var cutting sync.WaitGroup
-	cutting.Go(func() {
-		for i, b := range bases {
-			chunks, _ := chunk.Cut(ctx, b.SectionReader, chunk.GrainFor(o.Size)) // an unreadable base has no chunks
-			cut[i] = chunk.Base{Data: b.file, Chunks: chunks}
-		}
-	})
-
-	var list []chunk.Chunk
-	err := d.exchange(ctx, d.from, chunksPath, nil, 0, func(body io.Reader) (err error) {
-		list, err = chunk.ReadList(body, o.Size)
-		return err
-	})
-	if err != nil {
-		d.decline(fallback.BlobNotDescribed, err)
-		cancel()
-	}
-	cutting.Wait()
-
-	plan := chunk.NewPlan(list, cut)
-	if _, missing := plan.Missing(); err != nil || o.Size-missing < o.Size/minSavedShare {
-		d.decline(fallback.BlobLittleInCommon, nil)
-		closeBases(bases)
-		return nil
-	}
-	return &assembly{plan: plan, close: func() { closeBases(bases) }}
+// isWorthwhile reports whether the bases supply enough of a blob of the given size. A tree's entry
+// headers count, because they came with the listing.
+func (a *assembly) isWorthwhile(size int64) bool {
+	_, missing := a.plan.Missing()
+	return missing < size && size-missing >= size/minSavedShare
 }
 
 // assemble completes the blob according to a's plan, verifies its hash, and closes the bases. It
 // resumes after the data that is already in the file. Parts that the bases lack are requested from
 // the peers first, and then from the sender.
 //
-// If it returns false without an error, d.sums has been reset and the caller must download the
-// whole blob.
-func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers []string) (complete bool, err error) {
+// If it returns false without an error, the caller must download the whole blob.
+func (d *download) assemble(ctx context.Context, a *assembly, peers []string) (complete bool, err error) {
 	defer a.close()
-
 	if err := d.resume(ctx); err != nil {
 		return false, err
 	}
@@ -154,34 +56,20 @@ func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers
 		return false, err
 	}
 
-	// Fall back to a full download. A base may be damaged, two different chunks may have the same
-	// sum, or a full disk may have free space once the bases are closed.
-	if err != nil || d.sums.hash() != hash {
+	// Fall back to a full download. A base may be damaged, two different chunks may have the same sum,
+	// or a full disk may have free space once the bases are closed.
+	if err != nil || !d.sums.isNamed(a.hash) {
 		d.obstacle = &obstacle{fallback.BlobAssemblyFailed, cmp.Or(err, ErrCorrupt)}
+		if d.sums.want == nil {
+			return false, d.restart()
+		}
 		d.sums = d.sums.empty()
 		return false, nil
 	}
 
 	d.sums.check() // reports the progress
-	if a.done != nil {
-		a.done()
-	}
+	d.s.indexes.of(indexKey{a.hash, d.isMember && a.index.Len() > 1}, func() *listing.Index { return a.index })
 	return true, nil
-}
-
-// resume adds the data that is already in the file to d.sums. If the sender's marks are known, it
-// keeps only the data that matches them.
-func (d *download) resume(ctx context.Context) error {
-	d.sums = d.sums.empty()
-	d.sums.good = d.sums.clone()
-	if err := d.sums.read(ctx, io.NewSectionReader(d.f, 0, min(d.size, d.total))); err != nil {
-		return err
-	}
-
-	if d.sums.want == nil {
-		d.sums.good = d.sums.clone()
-	}
-	return d.rewind()
 }
 
 // empty returns new sums that have seen no data, compare with the same marks as s, and compute the

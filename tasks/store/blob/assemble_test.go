@@ -95,7 +95,7 @@ func (l *meteredLink) hold(t *testing.T, to *Store, host string, b []byte) *Held
 	hash := mustPut(t, l.from, b)
 	l.reset()
 
-	h, err := to.Fetch(t.Context(), &http.Client{Transport: l}, "http://"+host+Path+hash, hash, int64(len(b)), nil)
+	h, err := to.fetchFrom(t.Context(), &http.Client{Transport: l}, "http://"+host+Path+hash, hash, int64(len(b)), nil)
 	if err != nil {
 		t.Fatalf("Fetch = %v", err)
 	}
@@ -113,16 +113,21 @@ func (l *meteredLink) fetch(t *testing.T, to *Store, host string, b []byte) {
 	l.hold(t, to, host, b).Close()
 }
 
-// pull is fetch for Pull.
+// pull downloads b as keepers do, without knowing its size.
 func (l *meteredLink) pull(t *testing.T, to *Store, host string, b []byte) error {
 	t.Helper()
 	hash := mustPut(t, l.from, b)
 	l.reset()
 
 	refusal := func(resp *http.Response) error { return errors.New(resp.Status) }
-	if err := to.Pull(t.Context(), &Origin{Transport: l, Host: host, Path: Path, Refusal: refusal}, hash, 1<<30); err != nil {
+	from := func(name string, _ bool) Route {
+		return Route{URL: "http://" + host + Path + name, Transport: l, Refusal: refusal}
+	}
+	if _, err := to.Download(t.Context(), Request{Name: hash, Size: UnknownSize, Limit: 1 << 30, From: from, IsPut: true}); err != nil {
 		return err
 	}
+	to.Release(hash)
+
 	mustHave(t, to, b)
 	return nil
 }
@@ -179,7 +184,7 @@ func TestEditedBlobTravelsAsChunks(t *testing.T) {
 				l.wantRequests(t, outlinePath)
 
 				l.fetch(t, to, "a", edited(old, "new"))
-				l.wantRequests(t, outlinePath, chunksPath, rangesPath)
+				l.wantRequests(t, outlinePath, fileChunksPath, rangesPath)
 				l.wantBytes(t, 0, editBytes)
 			})
 		})
@@ -298,7 +303,7 @@ func TestBlobTravelsWholeIfChunksFail(t *testing.T) {
 	for name, fault := range map[string]func(*meteredLink){
 		"older sender": func(l *meteredLink) { l.isOld = true },
 		"wrong size":   func(l *meteredLink) { l.alter = flip(outlinePath) },
-		"wrong list":   func(l *meteredLink) { l.alter = flip(chunksPath) },
+		"wrong list":   func(l *meteredLink) { l.alter = flip(fileChunksPath) },
 		"wrong ranges": func(l *meteredLink) { l.alter = flip(rangesPath) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -326,7 +331,7 @@ func TestBrokenTransferOfChunksContinues(t *testing.T) {
 		l.breakAt = 300_000
 		l.staysUp = true
 		l.fetch(t, to, "a", edited(noise(markedBytes), string(noise(500_000))))
-		l.wantRequests(t, outlinePath, chunksPath, rangesPath, rangesPath)
+		l.wantRequests(t, outlinePath, fileChunksPath, rangesPath, rangesPath)
 		l.wantBytes(t, 500_000, 500_000+editBytes)
 	})
 }

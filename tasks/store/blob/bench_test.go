@@ -23,7 +23,7 @@ func BenchmarkTransfer(b *testing.B) {
 		b.SetBytes(size)
 		b.ReportAllocs()
 		for b.Loop() {
-			h, err := to.Fetch(b.Context(), bulkClient(), srv.URL+Path+hash, hash, size, nil)
+			h, err := to.fetchFrom(b.Context(), bulkClient(), srv.URL+Path+hash, hash, size, nil)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -43,7 +43,7 @@ func BenchmarkTransfer(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			hash, err := to.Receive(b.Context(), bulkClient(), srv.URL+Path+name, size)
+			hash, err := to.receive(b.Context(), bulkClient(), srv.URL+Path+name, size)
 			if err != nil {
 				b.Fatal(err)
 			}

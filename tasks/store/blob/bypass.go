@@ -142,7 +142,7 @@ func (d *download) tryUnlessKnown(ctx context.Context, url string, speed float64
 		return d.try(ctx, url, speed)
 	}
 
-	if known, found := d.s.lostTrials.Load(d.host()); found {
+	if known, found := d.s.lostTrials.Load(d.host); found {
 		if lost := known.(lostTrial); time.Since(lost.at) < lostTrialTime && speed*maxSlowdown > lost.speed {
 			return notFaster
 		}
@@ -150,7 +150,7 @@ func (d *download) tryUnlessKnown(ctx context.Context, url string, speed float64
 
 	result := d.try(ctx, url, speed)
 	if result == notFaster && ctx.Err() == nil {
-		d.s.lostTrials.Store(d.host(), lostTrial{time.Now(), speed})
+		d.s.lostTrials.Store(d.host, lostTrial{time.Now(), speed})
 	}
 	return result
 }

@@ -115,11 +115,7 @@ func (h *Held) releaseAfterRun(e *entry) {
 		}
 	}
 
-	s.mu.Lock()
-	isCached := e.cached
-	s.mu.Unlock()
-
-	if isCached {
+	if s.isCached(e) {
 		budget.ReleaseAfterRun(h.attempt, release)
 	} else {
 		release() // the master on this node holds it

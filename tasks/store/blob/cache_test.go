@@ -44,7 +44,7 @@ func mustFetch(t *testing.T, s *Store, url string, b []byte) *Held {
 	if len(b) >= BulkBytes {
 		client = bulkClient()
 	}
-	h, err := s.Fetch(t.Context(), client, url+sum(b), sum(b), int64(len(b)), nil)
+	h, err := s.fetchFrom(t.Context(), client, url+sum(b), sum(b), int64(len(b)), nil)
 	if err != nil {
 		t.Fatalf("Fetch of %d bytes = %v", len(b), err)
 	}
@@ -282,7 +282,7 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 		forgerURL := forger(t, sum(truth), forged)
 		for _, moved := range []bool{false, true} {
 			to := mustOpen(t, t.TempDir())
-			h, err := to.Fetch(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil)
+			h, err := to.fetchFrom(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil)
 			switch {
 			case size <= chunkBytes:
 				if !errors.Is(err, ErrCorrupt) {
@@ -303,7 +303,7 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 		}
 		// Get, and so ServeHTTP, do not return the forged blob either.
 		to := mustOpen(t, t.TempDir())
-		if h, err := to.Fetch(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil); err == nil {
+		if h, err := to.fetchFrom(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil); err == nil {
 			defer h.Close()
 		}
 		if _, _, err := to.Get(sum(truth)); !errors.Is(err, ErrNotFound) {
@@ -318,7 +318,7 @@ func TestLargeBlobIsComparedWithItsChecksum(t *testing.T) {
 	b := noise(chunkBytes + BulkBytes)
 	mustPut(t, from, b)
 	spoil(t, from.blobs[sum(b)].path, BulkBytes)
-	if _, err := to.Fetch(t.Context(), bulkClient(), url+sum(b), sum(b), int64(len(b)), nil); !errors.Is(err, ErrCorrupt) {
+	if _, err := to.fetchFrom(t.Context(), bulkClient(), url+sum(b), sum(b), int64(len(b)), nil); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Fetch of a damaged blob = %v, want ErrCorrupt", err)
 	}
 	if n := files(t, to); n != 0 {
@@ -378,7 +378,7 @@ func TestLargeReceiveResumesAfterABrokenConnection(t *testing.T) {
 	name := mustStage(t, from, filepath.Join(t.TempDir(), "f"), b)
 	f := &flaky{Handler: from, after: 4*BulkBytes + 100}
 	srv := server(t, from, func(http.Handler) http.Handler { return f })
-	if hash, err := to.Receive(t.Context(), bulkClient(), srv.URL+Path+name, int64(len(b))); err != nil || hash != sum(b) {
+	if hash, err := to.receive(t.Context(), bulkClient(), srv.URL+Path+name, int64(len(b))); err != nil || hash != sum(b) {
 		t.Fatalf("Receive = %s, %v, want %s", hash, err, sum(b))
 	}
 	mustHave(t, to, b)

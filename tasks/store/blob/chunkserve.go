@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
@@ -14,23 +15,15 @@ import (
 // define the formats.
 const (
 	outlinePath = "/outline" // GET: its outline; for a blob below chunk.MinBytes, its size and its data
-	chunksPath  = "/chunks"  // GET: the list of its chunks
 	rangesPath  = "/ranges"  // POST: the bytes of the ranges that the request lists
 
-	listingPath    = "/listing"    // GET: its listing, see package listing
+	listingPath    = "/files"      // GET: its listing, see package listing
 	fileChunksPath = "/filechunks" // POST: the list of chunks for each range that the request lists
-)
-
-const (
-	// paddingInterval is how often the server sends padding while it computes a response, so that
-	// the client doesn't time out.
-	paddingInterval = fetchIdle / 6
 )
 
 // chunkMethods maps each URL suffix of a chunked transfer to its HTTP method.
 var chunkMethods = map[string]string{
 	outlinePath: http.MethodGet,
-	chunksPath:  http.MethodGet,
 	rangesPath:  http.MethodPost,
 
 	listingPath:    http.MethodGet,
@@ -42,7 +35,7 @@ var chunkMethods = map[string]string{
 // and is not repaired.
 func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending string) {
 	if chunkMethods[ending] != r.Method {
-		http.Error(w, "want GET of outline, chunks or listing, or POST of ranges or filechunks", http.StatusNotFound)
+		http.Error(w, "want GET of outline or files, or POST of ranges or filechunks", http.StatusNotFound)
 		return
 	}
 
@@ -51,7 +44,7 @@ func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending
 		return
 	}
 
-	f, e, err := s.open(hash, trustOfSender)
+	data, f, err := s.openForSending(hash)
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		http.Error(w, "no such blob", http.StatusNotFound)
 		return
@@ -63,19 +56,33 @@ func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending
 	defer f.Close()
 
 	w.Header().Set("Content-Type", "application/octet-stream")
-	data := io.NewSectionReader(f, 0, e.size)
 	switch ending {
 	case outlinePath:
 		serveOutline(w, data)
-	case chunksPath:
-		serveWhenDone(w, r, s.describe(hash, ending, listChunks))
 	case listingPath:
-		serveWhenDone(w, r, s.describe(hash, ending, listFiles))
+		s.serveListing(w, r, hash, data)
 	case fileChunksPath:
 		serveChunksOfFiles(w, r, data)
 	case rangesPath:
 		serveRanges(w, r, data)
 	}
+}
+
+// openForSending opens a blob or a tree without repairing it.
+func (s *Store) openForSending(name string) (*io.SectionReader, io.Closer, error) {
+	if filetree.IsTreeName(name) {
+		t, err := s.openTree(name, s.opener(trustOfSender))
+		if err != nil {
+			return nil, nil, err
+		}
+		return t.SectionReader, t, nil
+	}
+
+	f, e, err := s.open(name, trustOfSender)
+	if err != nil {
+		return nil, nil, err
+	}
+	return io.NewSectionReader(f, 0, e.size), f, nil
 }
 
 // The functions below ignore write errors, which mean that the client is gone. The client notices a
@@ -94,43 +101,6 @@ func serveOutline(w http.ResponseWriter, data *io.SectionReader) {
 		return
 	}
 	w.Write(o.Encode())
-}
-
-func serveWhenDone(w http.ResponseWriter, r *http.Request, l *description) {
-	for {
-		select {
-		case <-l.done:
-			w.Write(l.encoded)
-			return
-		case <-r.Context().Done():
-			return
-		case <-time.After(paddingInterval):
-			io.WriteString(w, chunk.Padding)
-			http.NewResponseController(w).Flush()
-		}
-	}
-}
-
-func serveChunksOfFiles(w http.ResponseWriter, r *http.Request, data *io.SectionReader) {
-	files, ok := readRanges(w, r, data.Size())
-	if !ok {
-		return
-	}
-
-	lists := &description{done: make(chan struct{})}
-	go func() {
-		defer close(lists.done)
-		for _, f := range files {
-			list := listChunks(r.Context(), io.NewSectionReader(data, f.At, f.Size), nil)
-			if list == nil {
-				return
-			}
-			lists.encoded = append(lists.encoded, list...)
-		}
-	}()
-
-	serveWhenDone(w, r, lists)
-	<-lists.done
 }
 
 // readRanges reads the ranges from a request's body. If they are invalid, it sends the error

@@ -136,7 +136,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 	}
 
 	e.compared = comparison{at: time.Now(), file: file}
-	if sums.hash() != hash {
+	if !sums.isNamed(hash) {
 		return s.noteDamage(hash, e)
 	}
 	e.hashed = e.compared

@@ -3,6 +3,7 @@ package blob
 import (
 	"context"
 	"io"
+	"net/http"
 	"os"
 	"time"
 
@@ -11,56 +12,52 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// listTime is how long a description stays in memory, for further receivers.
-const listTime = 10 * time.Second
-
-// description is the listing of a blob or the list of its chunks. All receivers share it.
-type description struct {
-	done    chan struct{} // closed when encoded is set
-	encoded []byte        // empty after an error; the receivers then ask for the whole blob
-}
-
-type descriptionKey struct{ hash, ending string }
-
-// describeFunc computes a description of a blob, and returns it in encoded form. sum returns the
-// blob's hash, which may take a pass over it.
-type describeFunc func(ctx context.Context, data *io.SectionReader, sum func() listing.Sum) []byte
-
-// describe returns a description of a blob, and starts to compute it if needed.
-func (s *Store) describe(hash, ending string, compute describeFunc) *description {
-	key := descriptionKey{hash, ending}
-	d := &description{done: make(chan struct{})}
-	if other, exists := s.lists.LoadOrStore(key, d); exists {
-		return other.(*description)
-	}
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if s.closed() {
-		close(d.done)
-		return d
-	}
-	s.wg.Go(func() {
-		d.encoded = s.computeDescription(hash, compute)
-		close(d.done)
-		time.AfterFunc(listTime, func() { s.lists.Delete(key) })
+// serveListing sends the listing of a plain blob.
+func (s *Store) serveListing(w http.ResponseWriter, r *http.Request, hash string, data *io.SectionReader) {
+	serveWhenDone(w, func() []byte {
+		sum := sumOfHash(hash)
+		if e := s.lookup(hash); e != nil && e.staged {
+			sum = s.hashStaged(r.Context(), e)
+		}
+		return listing.Encode(r.Context(), data, sum)
 	})
-	return d
 }
 
-func (s *Store) computeDescription(hash string, compute describeFunc) []byte {
-	f, e, err := s.open(hash, trustOfSender)
-	if err != nil {
-		return nil
+// serveChunksOfFiles sends a list of chunks for each range that the request lists.
+func serveChunksOfFiles(w http.ResponseWriter, r *http.Request, data *io.SectionReader) {
+	files, ok := readRanges(w, r, data.Size())
+	if !ok {
+		return
 	}
-	defer f.Close()
 
-	sum := func() listing.Sum { return sumOfHash(hash) }
-	if e.staged {
-		sum = func() listing.Sum { return s.hashStaged(e, f) }
+	serveWhenDone(w, func() (lists []byte) {
+		for _, f := range files {
+			chunks, err := chunk.Cut(r.Context(), io.NewSectionReader(data, f.At, f.Size), chunk.GrainFor(f.Size))
+			if err != nil {
+				break
+			}
+			lists = append(lists, chunk.EncodeList(chunks)...)
+		}
+		return lists
+	})
+}
+
+// serveWhenDone sends the result of compute, which must end with the request. Meanwhile it sends
+// padding, so that the client doesn't time out.
+func serveWhenDone(w http.ResponseWriter, compute func() []byte) {
+	done := make(chan []byte)
+	go func() { done <- compute() }()
+
+	for {
+		select {
+		case encoded := <-done:
+			w.Write(encoded)
+			return
+		case <-time.After(fetchIdle / 6):
+			io.WriteString(w, chunk.Padding)
+			http.NewResponseController(w).Flush()
+		}
 	}
-	return compute(s.ctx, io.NewSectionReader(f, 0, e.size), sum)
 }
 
 // stagedDigest describes the contents that a staged blob had when it was hashed.
@@ -71,11 +68,17 @@ type stagedDigest struct {
 
 // hashStaged returns the hash of a staged blob, or zero after an error. It records the hash for
 // CacheResult, unless a process that outlived its task could still write to the file.
-func (s *Store) hashStaged(e *entry, f *os.File) listing.Sum {
+func (s *Store) hashStaged(ctx context.Context, e *entry) listing.Sum {
+	f, err := os.Open(e.path)
+	if err != nil {
+		return listing.Sum{}
+	}
+	defer f.Close()
+
 	hasWriter := fsutil.HasWriter(f)
 
 	sums := newSums(true)
-	if err := sums.read(s.ctx, io.NewSectionReader(f, 0, e.size)); err != nil {
+	if err := sums.read(ctx, io.NewSectionReader(f, 0, e.size)); err != nil {
 		return listing.Sum{}
 	}
 
@@ -85,20 +88,4 @@ func (s *Store) hashStaged(e *entry, f *os.File) listing.Sum {
 		e.digest = &stagedDigest{sums.hash(), sums.known()}
 	}
 	return sumOfHash(sums.hash())
-}
-
-func listChunks(ctx context.Context, data *io.SectionReader, _ func() listing.Sum) []byte {
-	chunks, err := chunk.Cut(ctx, data, chunk.GrainFor(data.Size()))
-	if err != nil {
-		return nil
-	}
-	return chunk.EncodeList(chunks)
-}
-
-func listFiles(ctx context.Context, data *io.SectionReader, sum func() listing.Sum) []byte {
-	l, err := listing.Of(ctx, data, sum())
-	if err != nil || l.Size == 0 {
-		return nil
-	}
-	return l.Encode()
 }

@@ -4,7 +4,12 @@
 // A Store owns one directory. Put stores a blob from a reader, Get opens it, and ServeHTTP serves
 // it to other nodes, which download it with Fetch. A blob becomes visible only when it is complete.
 // Stage adds a task's output file under a random name without hashing it. Another node downloads
-// that file with Receive, which computes the hash.
+// that file with Download, which computes the hash.
+//
+// A large directory is stored as several blobs: a manifest, and the members that contain the data of
+// its files (filetree.Manifest). Tasks refer to it by one name, that of its tree. Open and FetchTree
+// read it, and Hold, Release, Sync and the like apply to all its blobs (tree.go). Two versions of a
+// directory share their unchanged members.
 //
 // # What becomes a blob
 //
@@ -21,13 +26,13 @@
 //
 // # Integrity
 //
-// SHA-256 is slower than the kernel's copying, so a large blob is hashed once, by Put or Receive,
+// SHA-256 is slower than the kernel's copying, so a large blob is hashed once, by Put or Download,
 // and not in every transfer. The same pass computes a CRC-32C checksum. After each 4 MiB chunk, the
 // Store records the checksum and the hash of the data so far. This pair is called a mark. The
 // guarantees are:
 //
-//   - Put and Receive return the hash of the data that they stored.
-//   - Receive compares the data with a checksum that the sender computes while sending.
+//   - Put and Download return the hash of the data that they stored.
+//   - Download compares a staged blob with a checksum that the sender computes while sending.
 //   - Fetch verifies a blob's hash, except in the three cases below.
 //   - A blob over 4 MiB that comes straight from its sender is compared only with the checksums in
 //     its marks. That misses one in four billion disk and network errors, and any forgery by the
@@ -47,13 +52,15 @@
 //
 // # Transfers
 //
+// Every download is described by a Request, and takes the same steps (download_steps.go).
+//
 //   - A blob of at least BulkBytes gets its own connection (Bulk).
 //   - Data is compressed on links that are slower than the compressor (package squeeze).
 //   - Peers, which are other nodes that have or are downloading the same blob, can supply its data
 //     (Report, peers.go, bypass.go).
-//   - A download can copy what it has in common with blobs that are already stored, called bases.
-//     It finds that data by comparing chunks (UseChunks, KeepBases, FetchVersion) or lists of files
-//     (WithKin). Those chunks come from package chunk, and are unrelated to marks.
+//   - A download can copy what it has in common with blobs that are already stored, called bases
+//     (Kin). It finds equal files by their hashes, and compares the chunks of a changed file with those
+//     of the file at the same path. Those chunks come from package chunk, and are unrelated to marks.
 //   - A broken download reconnects by itself, and a later call can resume it (download.go).
 //   - If the disk is full, an incoming blob asks for space (SetRoom), and continues if it gets
 //     some.
@@ -92,6 +99,6 @@
 //	DIR/incoming-N             any other incomplete blob; Open removes it
 //	DIR-families.json          the members of each family (Kin)
 //	DIR-versions.json          the blobs that each project's jobs have used (NoteVersion)
-//	DIR-senders.json           the hosts on slow links, and their blobs' hashes
+//	DIR-senders.json           the speed of the slow links
 //	DIR-bases/HASH             a base kept by KeepBases
 package blob

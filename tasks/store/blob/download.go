@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks/exec/errno"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -40,25 +41,34 @@ const maxMarksBytes = 16 << 20
 // errPermanent marks an answer that a retry would not change.
 var errPermanent = errors.New("refused")
 
+// refusal is an error from Route.Refusal.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
 // errRoomMade ends a request during which the disk was full, after space has been freed. The next
 // request continues the download.
 var errRoomMade = errors.New("the disk was full, and has space again")
 
 // final reports whether another try would fail like the one that returned err.
 func final(err error) bool {
-	return errors.Is(err, errPermanent) || errors.Is(err, ErrCorrupt) || errors.Is(err, ErrFull) || errors.Is(err, ErrNotFound)
+	_, isRefusal := errors.AsType[refusal](err)
+	return isRefusal || errors.Is(err, errPermanent) || errors.Is(err, ErrCorrupt) || errors.Is(err, ErrFull) || errors.Is(err, ErrNotFound)
 }
 
 // download is the state of a blob that is being received from another node. It belongs to one
 // goroutine.
 type download struct {
 	*inbound
+	*Request
+	route     Route
 	client    http.Client
-	from      string // the blob's URL at the sender
-	name      string // the blob's name at the sender
-	total     int64
-	senderSum string // the checksum that the sender reported, if any
-	piece     int64  // the size of the next piece
+	from      string         // the blob's URL at the sender
+	host      string         // the host in that URL
+	total     int64          // the blob's size, or UnknownSize until the sender has told it
+	outline   *chunk.Outline // nil unless it was requested
+	senderSum string         // the checksum that the sender reported, if any
+	piece     int64          // the size of the next piece
 	pace      pace
 
 	obstacle *obstacle // why no bases are used, as recorded by decline; may be nil
@@ -75,25 +85,33 @@ type download struct {
 
 // beginDownload prepares a download. It reopens the partial file that an earlier download left, or
 // creates an empty file.
-func (s *Store) beginDownload(client *http.Client, from, name string, size int64) (d *download, err error) {
-	d = &download{
-		inbound: s.takePart(name),
-		client:  *client,
-		from:    from,
-		name:    name,
-		total:   size,
-		piece:   downloadPieceBytes,
-	}
-	d.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+func (s *Store) beginDownload(r *Request) (d *download, err error) {
+	d = s.newDownload(r)
+	d.inbound = s.takePart(r.Name)
+
 	if d.inbound == nil {
-		if d.inbound, err = s.begin(name + "-"); err != nil {
+		if d.inbound, err = s.begin(r.Name + "-"); err != nil {
 			return nil, err
 		}
 	}
 
+	d.hasHoles = r.HasHoles
 	d.sums.compared = crc32.Size
 	d.sums.matched = func(int64) {}
 	return d, nil
+}
+
+// newDownload returns a download without a file.
+func (s *Store) newDownload(r *Request) *download {
+	// The members of a tree follow each other closely, so they share connections unless they have marks.
+	isBulk := r.Size >= BulkBytes && (!r.isMember || r.Size > chunkBytes)
+
+	d := &download{inbound: &inbound{s: s}, Request: r, route: r.From(r.Name, isBulk), total: r.Size, piece: downloadPieceBytes}
+	d.from = d.route.URL
+	d.host = d.route.host()
+	d.client.Transport = d.route.Transport
+	d.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return d
 }
 
 // takePart opens the partial file that a broken download of the named blob left, and removes it
@@ -118,12 +136,12 @@ func (s *Store) takePart(name string) *inbound {
 // the data for Grace, unless the space is needed. That includes a download that is cancelled or
 // ends with the agent.
 //
-// The next Fetch or Receive of the blob compares this data with the marks, and continues after the
-// last good chunk. Pull continues after the last byte, and starts over if the result has the wrong
-// hash.
+// The next
+// download of the blob continues after the last chunk that matches its mark. Without marks, it
+// continues after the last byte, and starts over if the result is wrong.
 func (d *download) end(err error) {
 	s := d.s
-	key := incoming + d.name
+	key := incoming + d.Name
 	mayPass := err != nil && !final(err)
 
 	s.mu.Lock()
@@ -159,24 +177,6 @@ func (d *download) askMarks(ctx context.Context) error {
 		return nil
 	}
 	return err
-}
-
-// run downloads the rest of the blob without using bases. It keeps the chunks in the file that
-// match their marks, and gets the remaining data from the peers, and then from the sender.
-func (d *download) run(ctx context.Context, peers []string) error {
-	d.noteWhole(d.total)
-
-	d.sums.good = d.sums.clone()
-	if d.size > 0 {
-		if err := d.sums.read(ctx, io.NewSectionReader(d.f, 0, min(d.size, d.total))); err != nil {
-			return err
-		}
-		if err := d.rewind(); err != nil {
-			return err
-		}
-	}
-
-	return d.receiveFromAny(ctx, peers, d.receiveRest)
 }
 
 // receiveRest is the receiveFunc of a download without bases.
@@ -244,6 +244,8 @@ func (d *download) retry(ctx context.Context, request func() error) error {
 			return nil
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case errors.As(err, new(refusal)), d.total == UnknownSize && d.route.Refusal != nil: // the caller tries other senders
+			return err
 		case errors.Is(err, ErrFull): // the sender is not the cause, and its URL would fill a short message
 			return err
 		case final(err):
@@ -302,7 +304,7 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	raw := resp.Body
-	d.s.links.Unpack(resp, d.total-at)
+	d.s.links.Unpack(resp, d.mostBytes())
 	defer resp.Body.Close()
 
 	switch {
@@ -310,6 +312,12 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	case resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", at)):
 	case resp.StatusCode == http.StatusMultipleChoices && mayAskPeers:
 		return fmt.Errorf("%w: %w", errPermanent, errAskPeers)
+	case resp.StatusCode == http.StatusOK && d.route.Refusal != nil: // such a sender may not support ranges
+		if err := d.restart(); err != nil {
+			return err
+		}
+	case d.route.Refusal != nil:
+		return refusal{d.route.Refusal(resp)}
 	case resp.StatusCode == http.StatusNotFound:
 		return ErrNotFound
 	case resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests:
@@ -330,13 +338,25 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	return nil
 }
 
+// mostBytes returns the size of the blob, or a size that no blob has if it is unknown.
+func (d *download) mostBytes() int64 {
+	if d.total == UnknownSize {
+		return tooLargeBytes
+	}
+	return d.total
+}
+
+// tooLargeBytes is larger than any blob.
+const tooLargeBytes = 1 << 62
+
 // receive makes one request for the missing data, and returns nil when the blob is complete.
 func (d *download) receive(ctx context.Context, url string) (err error) {
-	if d.size < d.total || d.total == 0 {
+	if d.size < d.total || d.total <= 0 {
 		err = d.request(ctx, http.MethodGet, url, d.size, d.readBody)
 	}
 
 	switch {
+	case errors.As(err, new(refusal)):
 	case errors.Is(err, ErrTooLarge):
 		return fmt.Errorf("%w: got more than %d bytes", ErrCorrupt, d.total)
 	case errors.Is(err, squeeze.ErrInvalid):
@@ -351,6 +371,16 @@ func (d *download) receive(ctx context.Context, url string) (err error) {
 
 // readBody appends the body of an answer.
 func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time.Timer) error {
+	if d.total == UnknownSize {
+		if resp.ContentLength < 0 {
+			return fmt.Errorf("%w: the answer has no length", errPermanent)
+		}
+
+		d.total = resp.ContentLength
+		if err := d.checkLimit(); err != nil {
+			return refusal{err}
+		}
+	}
 	if n := resp.ContentLength; n >= 0 && d.size+n != d.total {
 		return fmt.Errorf("%w: expected %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
 	}

@@ -100,14 +100,14 @@ func TestReceiveContinuesAfterARestart(t *testing.T) {
 			resume := worker.pauseAt(2 * chunkBytes)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			if _, err := master.Receive(ctx, l.client, url, size); !errors.Is(err, context.DeadlineExceeded) {
+			if _, err := master.receive(ctx, l.client, url, size); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("Receive = %v, want a timeout", err)
 			}
 			if resume(); damaged {
 				spoil(t, onlyFile(t, master.Store), chunkBytes)
 			}
 			master.restart(t)
-			if hash, err := master.Receive(t.Context(), l.client, url, size); err != nil || hash != sum(large()) {
+			if hash, err := master.receive(t.Context(), l.client, url, size); err != nil || hash != sum(large()) {
 				t.Fatalf("Receive = %s, %v, want %s", hash, err, sum(large()))
 			}
 			mustHave(t, master.Store, large())
@@ -121,7 +121,7 @@ func TestEndlessMarksAreRejected(t *testing.T) {
 		l := newLAN(t)
 		master := l.node("master")
 		master.serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.CopyN(w, endless{}, 2*maxMarksBytes) }))
-		_, err := l.node("worker").Fetch(t.Context(), l.client, master.url(sum(nil)), sum(nil), 1<<62, nil)
+		_, err := l.node("worker").fetchFrom(t.Context(), l.client, master.url(sum(nil)), sum(nil), 1<<62, nil)
 		if !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), fmt.Sprint("got ", maxMarksBytes)) {
 			t.Errorf("Fetch = %v, want ErrCorrupt after %d bytes", err, maxMarksBytes)
 		}

@@ -133,15 +133,13 @@ func (s *Store) trim() {
 	s.removed.Broadcast()
 }
 
-// EvictWhenUnused removes blobs from the cache as soon as nobody holds them. It ends their FreshTime.
-func (s *Store) EvictWhenUnused(hashes []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	for _, hash := range hashes {
-		e := s.blobs[hash]
-		if e == nil || !e.cached {
-			continue
+// EvictWhenUnused removes blobs or trees from the cache as soon as nobody holds them. It ends their
+// FreshTime, and keeps those from PutRetained from entering the cache.
+func (s *Store) EvictWhenUnused(names []string) {
+	s.eachOf(s.blobsOfAll(names), func(hash string, e *entry) {
+		e.isRetained = false
+		if !e.cached {
+			return
 		}
 
 		fresh := e.freshHolds
@@ -149,7 +147,7 @@ func (s *Store) EvictWhenUnused(hashes []string) {
 		e.evictions++
 		e.isEvicted = true
 		s.holdLocked(hash, e, -fresh)
-	}
+	})
 }
 
 func (s *Store) removeEvictedLocked(hash string, e *entry) {

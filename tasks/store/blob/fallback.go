@@ -20,11 +20,11 @@ func (d *download) decline(reason fallback.Reason, err error) {
 	}
 }
 
-// noteWhole logs why the whole blob is being downloaded, if decline recorded a reason. It skips
-// small blobs, which are always downloaded whole. size is 0 if it is unknown.
-func (d *download) noteWhole(size int64) {
-	isSmall := size > 0 && size < minListedBytes
-	if o := d.obstacle; o != nil && !isSmall {
-		d.s.fallbacks.Note(o.reason, o.err, "blob", d.name, "bytes", size, "from", d.host())
+// noteWhole logs why the whole blob is downloaded, if decline recorded a reason. It skips small
+// blobs, which are always downloaded whole.
+func (d *download) noteWhole() {
+	if o := d.obstacle; o != nil && d.total >= minListedBytes {
+		d.s.fallbacks.Note(o.reason, o.err, "blob", d.Name, "bytes", d.total, "from", d.host)
 	}
+	d.obstacle = nil
 }

@@ -17,7 +17,7 @@ func TestWholeBlobHasOneReason(t *testing.T) {
 
 	similar := noise(300_000)
 	unrelated := noise(300_001)
-	tooLarge := noise(301_000 * maxBaseFactor)
+	tooLarge := noise(1_000_000)
 
 	for want, c := range map[string]struct {
 		earlier []byte // the blob that the host has sent before

@@ -1,7 +1,7 @@
 package blob
 
 import (
-	"context"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"os"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 const (
@@ -30,90 +31,74 @@ type Member struct {
 	Name string `json:"name,omitempty"` // the file's path if the blob is a single file; empty for a tree
 }
 
-// Kin tells a download which stored blobs may contain some of the new blob's files. The sender of
-// the new blob must be allowed to read those blobs.
+// Kin tells a download which stored blobs, called its relatives, may contain some of the new blob's
+// data. The download copies the files that they have, and the unchanged chunks of a file with an
+// earlier version. It gets the rest in one request. The sender must be allowed to read the relatives,
+// because the request reveals what they contain.
+//
+// With the zero Kin, the relatives are the blobs that came from the same host. A store with
+// KeepBases uses all its bases in place of any family.
 type Kin struct {
 	// Family names a group of related blobs, such as the versions of one user's project. The new
-	// blob is added to it. It may be empty.
+	// blob is added to it. Its members are not held.
 	Family string
-	// Bases, if not nil, are used instead of the family's members.
+	// Bases, if not nil, are the relatives. The family then adds only the files with the same Name.
 	Bases []Member
-
-	// Siblings are the hashes of blobs that are transferred together with this one. If the family
-	// contains only siblings, no listing is requested.
-	Siblings []string
-
-	// Name is the path of the new blob's file, or empty if the blob is a tree.
+	// Name is the path of the new blob's file, or empty if it is a tree or has none.
 	Name string
-	// OnlyOnSlowLink limits the reuse of files to senders from which earlier downloads were slow.
-	OnlyOnSlowLink bool
+	// OnAnyLink uses relatives even if earlier downloads from the sender were faster than ChunkSpeed.
+	OnAnyLink bool
 }
 
-type kinKey struct{}
+func (k *Kin) familyFor(host string) string { return cmp.Or(k.Family, "host "+host) }
 
-// WithKin returns a context with which Fetch, Receive and Pull request the blob's listing (see
-// package listing), and download only the files that the store lacks. They do so on any link,
-// except that Receive obeys k.OnlyOnSlowLink.
-//
-// The download copies files from the blobs of k.Family, or from k.Bases. For a large file with an
-// earlier version, it copies the unchanged chunks. The rest is fetched in one request.
-//
-// A family contains the versions and results of one project. Its members are not held, and a member
-// that a new blob supersedes is dropped from it. A store with KeepBases, as keepers have, uses all
-// its bases in place of the family, and keeps each blob of a family as a base.
-func WithKin(ctx context.Context, k Kin) context.Context { return context.WithValue(ctx, kinKey{}, &k) }
-
-// kinOf returns the Kin that WithKin stored in ctx, or nil.
-func kinOf(ctx context.Context) *Kin {
-	k, _ := ctx.Value(kinKey{}).(*Kin)
-	return k
+// UseChunks lets downloads use their relatives (see Kin), by making the store remember families and
+// the speed of slow links. It must be called before the store is used.
+func (s *Store) UseChunks() {
+	s.senders = loadSenders(s.dir + sendersFile)
+	s.families = loadFamilies(s.dir + familiesFile)
+	s.versions = loadVersions(s.dir + versionsFile)
 }
 
-// Relate adds a stored blob to a family. A staged blob is added later, when CacheResult supplies
-// its hash.
+// Relate adds a staged blob to a family, once CacheResult has supplied its hash.
 func (s *Store) Relate(family string, m Member) {
 	s.mu.Lock()
-	e := s.blobs[m.Hash]
-	isStaged := e != nil && e.staged
-	if isStaged {
-		e.kin = &Kin{Family: family, Name: m.Name}
-	}
-	s.mu.Unlock()
+	defer s.mu.Unlock()
 
-	if e != nil && !isStaged {
-		s.families.add(family, m)
+	if e := s.blobs[m.Hash]; e != nil {
+		e.kin = &Kin{Family: family, Name: m.Name}
 	}
 }
 
-// noteKin adds a received blob to k's family, so that later downloads can use it as a base. k may
-// be nil.
-func (s *Store) noteKin(k *Kin, hash string) {
-	if k == nil || k.Family == "" {
+// relate adds the blob of a request to its family, if a later download from host may use it.
+func (s *Store) relate(r *Request, host, hash string) {
+	e := s.lookup(hash)
+	if e == nil || r.IsValue || IsUnhashed(hash) {
 		return
 	}
 
-	if e := s.lookup(hash); e != nil && s.kept != nil {
-		s.kept.add(Member{hash, k.Name}, e)
+	m := Member{hash, r.Kin.Name}
+	isLarge := e.size >= chunk.MinBytes
+	if r.Kin.OnAnyLink || isLarge && s.senders.isSlow(host) {
+		s.kept.add(m, e)
 	}
-	s.families.add(k.Family, Member{hash, k.Name})
+	if !r.isMember && (r.Kin.OnAnyLink || m.Name == manifestFile || isLarge && s.senders.has(host)) { // a member is found through its manifest
+		s.families.add(r.Kin.familyFor(host), m)
+	}
 }
 
-// relatives returns the stored blobs that may contain files of the blob that k describes, the most
-// recently used first.
-func (s *Store) relatives(k *Kin) []Member {
-	switch {
-	case k.Bases != nil:
-		return k.Bases
-	case s.kept != nil:
-		return s.kept.members()
+// relatives returns the relatives of a blob from host, the most recently used first.
+func (s *Store) relatives(k *Kin, host string) []Member {
+	members := s.kept.members()
+	if s.kept == nil {
+		members = s.families.members(k.familyFor(host))
+	}
+	if k.Bases == nil {
+		return members
 	}
 
-	members := s.families.members(k.Family)
-	isEarlier := func(m Member) bool { return !slices.Contains(k.Siblings, m.Hash) }
-	if !slices.ContainsFunc(members, isEarlier) {
-		return nil
-	}
-	return members
+	isOtherFile := func(m Member) bool { return m.Name == "" || m.Name != k.Name }
+	return slices.Concat(k.Bases, slices.DeleteFunc(members, isOtherFile))
 }
 
 // families remembers the members of each Kin.Family. The methods of a nil *families do nothing.

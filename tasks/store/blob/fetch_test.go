@@ -29,7 +29,7 @@ func server(t *testing.T, s *Store, wrap func(http.Handler) http.Handler) *httpt
 
 // fetch fetches a blob into s and releases it at once.
 func fetch(ctx context.Context, s *Store, client *http.Client, url, hash string, size int64) error {
-	h, err := s.Fetch(ctx, client, url, hash, size, nil)
+	h, err := s.fetchFrom(ctx, client, url, hash, size, nil)
 	if err != nil {
 		return err
 	}

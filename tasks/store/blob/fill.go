@@ -29,7 +29,7 @@ func (s *Store) fill(hash string, from io.Reader, t *transfer) *entry {
 	}
 	defer in.discard()
 
-	if err := in.copy(s.ctx, from, t.size); err != nil || in.sums.hash() != hash {
+	if err := in.copy(s.ctx, from, t.size); err != nil || !in.sums.isNamed(hash) {
 		return nil
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Grace is how long a newly stored blob is kept even if nobody holds it.
@@ -35,11 +36,18 @@ func (s *Store) holdLocked(hash string, e *entry, n int) {
 	}
 }
 
-// Hold keeps a blob from being removed until a matching Release. Holds are counted. It returns
+// Hold keeps a blob or tree from being removed until a matching Release. Holds are counted. It returns
 // ErrNotFound if the store lacks the blob.
 func (s *Store) Hold(hash string) error {
+	s.treeOf(hash)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	if t := s.trees[hash]; t != nil && s.holdTreeLocked(t) {
+		return nil
+	}
+
 	e := s.blobs[hash]
 	if e == nil {
 		return notFound(hash)
@@ -57,6 +65,11 @@ func (s *Store) Release(hash string) {
 }
 
 func (s *Store) releaseLocked(hash string) {
+	if t := s.trees[hash]; t != nil {
+		s.releaseTreeLocked(hash, t)
+		return
+	}
+
 	e := s.blobs[hash]
 	if e == nil || e.holds == 0 {
 		return
@@ -69,24 +82,58 @@ func (s *Store) releaseLocked(hash string) {
 	}
 }
 
-// Has reports whether the store has a blob.
-func (s *Store) Has(hash string) bool { return s.lookup(hash) != nil }
+// Has reports whether the store has a blob, or all blobs of a tree.
+func (s *Store) Has(hash string) bool {
+	t := s.treeOf(hash)
 
-// IsPinned reports whether the store has a blob that it can't evict at present.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.blobs[hash] != nil || t != nil && s.isCompleteLocked(t)
+}
+
+// IsPinned reports whether the store has a blob or tree that it can't evict at present.
 func (s *Store) IsPinned(hash string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if t := s.trees[hash]; t != nil {
+		return t.holds > 0
+	}
 	e := s.blobs[hash]
 	return e != nil && e.unused == nil
 }
 
-// SizeOf returns the size of a blob, or 0 if the store lacks it.
+// SizeOf returns the size of a blob or tree, or 0 if the store lacks it.
 func (s *Store) SizeOf(hash string) int64 {
+	if t := s.treeOf(hash); t != nil {
+		return t.size
+	}
 	if e := s.lookup(hash); e != nil {
 		return e.size
 	}
 	return 0
+}
+
+func (s *Store) isCached(e *entry) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return e.cached
+}
+
+// each calls do under the lock for each stored blob that a name stands for.
+func (s *Store) each(name string, do func(hash string, e *entry)) {
+	s.eachOf(s.BlobsOf(name), do)
+}
+
+func (s *Store) eachOf(hashes []string, do func(hash string, e *entry)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, hash := range hashes {
+		if e := s.blobs[hash]; e != nil {
+			do(hash, e)
+		}
+	}
 }
 
 // lookup returns the entry for a key of Store.blobs, or nil.
@@ -111,6 +158,9 @@ func isPart(key string) bool { return strings.HasPrefix(key, incoming) }
 func (s *Store) SetHolds(hash string, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if filetree.IsManifestName(hash) { // the caller also sets the holds of the members
+		delete(s.trees, filetree.TreeName(hash))
+	}
 	if e := s.blobs[hash]; e != nil {
 		s.holdLocked(hash, e, n-e.holds)
 	}
@@ -118,11 +168,7 @@ func (s *Store) SetHolds(hash string, n int) {
 
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
 // again. A retained or temporary blob moves to the cache instead.
-func (s *Store) Expire(hash string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.expireLocked(hash, s.blobs[hash])
-}
+func (s *Store) Expire(hash string) { s.each(hash, s.expireLocked) }
 
 // expireLocked implements Expire. A retained or temporary blob moves to the cache instead of being
 // removed. e may be nil.
@@ -149,42 +195,31 @@ func (s *Store) expireLocked(hash string, e *entry) {
 // Put of the blob has been cancelled, it is removed as soon as nobody holds it, without waiting for
 // Grace. A retained or temporary blob moves to the cache instead.
 func (s *Store) Withdraw(hash string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e := s.blobs[hash]
-	if e == nil || e.puts == 0 {
-		return
-	}
-
-	e.puts--
-	if e.puts == 0 {
-		s.expireLocked(hash, e)
-	}
+	s.each(hash, func(hash string, e *entry) {
+		if e.puts == 0 {
+			return
+		}
+		if e.puts--; e.puts == 0 {
+			s.expireLocked(hash, e)
+		}
+	})
 }
 
 // ForgetPuts lets Discard remove a blob at once, as it does after Open. Release still waits for
 // Grace.
-func (s *Store) ForgetPuts(hash string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if e := s.blobs[hash]; e != nil {
-		e.puts = 0
-	}
-}
+func (s *Store) ForgetPuts(hash string) { s.each(hash, func(_ string, e *entry) { e.puts = 0 }) }
 
 // Discard releases a blob that no task will use again. Unlike Release, it removes the blob at once,
 // unless it is in the cache, or others hold it or have put it within Grace.
 func (s *Store) Discard(hash string) {
+	hashes := s.BlobsOf(hash)
 	s.Release(hash)
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	e := s.blobs[hash]
-	isUnused := e != nil && e.holds == 0 && e.puts == 0
-	if isUnused && !e.cached {
-		s.expireLocked(hash, e)
-	}
+	s.eachOf(hashes, func(hash string, e *entry) {
+		if e.holds == 0 && e.puts == 0 && !e.cached {
+			s.expireLocked(hash, e)
+		}
+	})
 }
 
 // removeLaterLocked removes files in the background, because the kernel needs 50 ms per GiB and the

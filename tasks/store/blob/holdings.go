@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
@@ -18,7 +19,11 @@ func (s *Store) Inventory(most int) (keys []holdings.Key) {
 	defer s.mu.Unlock()
 
 	add := func(hash string) {
-		if e := s.blobs[hash]; len(keys) < most && e.size >= holdings.MinBytes && e.kind != budget.Program {
+		switch e := s.blobs[hash]; {
+		case len(keys) >= most:
+		case filetree.IsManifestName(hash):
+			keys = append(keys, holdings.KeyOf(filetree.TreeName(hash)))
+		case e.size >= holdings.MinBytes && e.kind != budget.Program:
 			keys = append(keys, holdings.KeyOf(hash))
 		}
 	}
@@ -54,7 +59,9 @@ func (s *Store) CacheResult(name, hash string) {
 	if !tasks.IsHash(hash) {
 		return
 	}
-	s.noteKin(kin, hash)
+	if kin != nil {
+		s.families.add(kin.Family, Member{hash, kin.Name})
+	}
 	if !isWanted {
 		return
 	}

@@ -2,7 +2,6 @@ package blob
 
 import (
 	"bytes"
-	"context"
 )
 
 // Only aligned blocks of holeBytes zeros become holes. Reading the first probeBytes of a block is
@@ -12,15 +11,10 @@ const (
 	probeBytes = 64
 )
 
-type holesKey struct{}
-
-// WithHoles returns a context with which Fetch stores long runs of zeros as holes, on Linux.
-func WithHoles(ctx context.Context) context.Context { return context.WithValue(ctx, holesKey{}, true) }
-
 // holePuncher returns a function that frees the blocks of zeros that have arrived since its last call. The function
-// does nothing unless ctx comes from WithHoles.
-func (in *inbound) holePuncher(ctx context.Context) func() {
-	if ctx.Value(holesKey{}) == nil {
+// does nothing unless in.hasHoles is set.
+func (in *inbound) holePuncher() func() {
+	if !in.hasHoles {
 		return func() {}
 	}
 

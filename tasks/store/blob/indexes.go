@@ -8,12 +8,18 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership/wake"
+
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
 const (
 	// indexTime is how long the index of a blob stays in memory after its last use.
 	indexTime = 15 * time.Minute
+	// maxManifests is how many of the latest manifests of a family supply bases.
+	maxManifests = 4
+
 	// maxIndexedFiles limits how many files of stored blobs one download searches for matches. Each
 	// takes 88 bytes of memory.
 	maxIndexedFiles = 500_000
@@ -22,8 +28,15 @@ const (
 // indexes caches the file indexes of blobs that were recently used as bases. The zero value is an
 // empty cache.
 type indexes struct {
-	mu       sync.Mutex
-	byMember map[Member]*cachedIndex
+	mu    sync.Mutex
+	byKey map[indexKey]*cachedIndex
+}
+
+// indexKey identifies an index. Only a manifest can tell the files in a pack apart, so a pack may
+// also have an index as a single file.
+type indexKey struct {
+	hash   string
+	isPack bool
 }
 
 type cachedIndex struct {
@@ -33,15 +46,15 @@ type cachedIndex struct {
 
 // of returns the index of a blob, and calls read if it isn't cached. Concurrent callers share one
 // call of read.
-func (x *indexes) of(m Member, read func() *listing.Index) *listing.Index {
+func (x *indexes) of(m indexKey, read func() *listing.Index) *listing.Index {
 	x.mu.Lock()
-	c := x.byMember[m]
+	c := x.byKey[m]
 	if c == nil {
 		c = &cachedIndex{get: sync.OnceValue(read), expiry: time.AfterFunc(indexTime, func() { x.forget(m) })}
-		if x.byMember == nil {
-			x.byMember = map[Member]*cachedIndex{}
+		if x.byKey == nil {
+			x.byKey = map[indexKey]*cachedIndex{}
 		}
-		x.byMember[m] = c
+		x.byKey[m] = c
 	}
 	c.expiry.Reset(indexTime)
 	x.mu.Unlock()
@@ -53,51 +66,88 @@ func (x *indexes) of(m Member, read func() *listing.Index) *listing.Index {
 	return index
 }
 
-func (x *indexes) forget(m Member) {
+func (x *indexes) forget(m indexKey) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
-	if c := x.byMember[m]; c != nil {
+	if c := x.byKey[m]; c != nil {
 		c.expiry.Stop()
-		delete(x.byMember, m)
+		delete(x.byKey, m)
 	}
 }
 
-// relativeFiles reads the bases of one download. There may be hundreds, so only the one that was
-// read last is kept open. A base is not held, and may be damaged. It is not safe for concurrent
-// use.
+// relativeFiles reads the bases of one download. There may be hundreds, so only the one that was read
+// last is kept open. A base is not held, and may be damaged.
 type relativeFiles struct {
-	bases   []*listing.Base
-	members []Member // parallel to bases
+	bases []*listing.Base
+	has   map[indexKey]bool // the bases
+	files int               // how many files they contain
 
+	mu       sync.Mutex // the members of a tree are assembled at the same time
 	openPath string
 	open     *os.File
 }
 
-// openRelatives returns the bases for a new blob. The caller closes them.
-func (s *Store) openRelatives(ctx context.Context, k *Kin) *relativeFiles {
-	r := &relativeFiles{}
+// openRelatives returns the bases for a new blob from host. A manifest stands for its members,
+// unless the new blob is a manifest too. The caller closes the bases.
+func (s *Store) openRelatives(ctx context.Context, k *Kin, host string) *relativeFiles {
+	r := &relativeFiles{has: map[indexKey]bool{}}
+	add := func(m Member, isPack bool, read func(path string) *listing.Index) {
+		key := indexKey{m.Hash, isPack}
+		path := s.pathOfBase(ctx, m.Hash)
+		if path == "" || r.has[key] {
+			return
+		}
 
-	files := 0
-	for _, m := range s.relatives(k) {
-		if files > maxIndexedFiles || ctx.Err() != nil {
+		if index := s.indexes.of(key, func() *listing.Index { return read(path) }); index != nil {
+			r.bases = append(r.bases, listing.NewBase(relativeFile{r, path}, index, m.Name))
+			r.has[key] = true
+			r.files += index.Len()
+		}
+	}
+
+	manifests := 0
+	for _, m := range s.relatives(k, host) {
+		if r.files > maxIndexedFiles || ctx.Err() != nil {
 			break
 		}
-
-		path := s.pathOfBase(ctx, m.Hash, true)
-		if path == "" {
-			continue
-		}
-		index := s.indexes.of(m, func() *listing.Index { return readIndex(path, m) })
-		if index == nil {
-			continue
+		if filetree.IsTreeName(m.Hash) {
+			m.Hash = filetree.ManifestName(m.Hash)
 		}
 
-		r.bases = append(r.bases, &listing.Base{Data: relativeFile{r, path}, Index: index})
-		r.members = append(r.members, m)
-		files += index.Len()
+		switch isManifest := filetree.IsManifestName(m.Hash); {
+		case isManifest == (k.Name == manifestFile):
+			add(m, false, func(path string) *listing.Index { return readIndex(path, m) })
+		case isManifest && manifests < maxManifests:
+			manifest, err := s.manifestOfBase(ctx, m.Hash)
+			if err != nil {
+				continue
+			}
+
+			manifests++
+			for member, files := range filesByMember(manifest) {
+				index := func(string) *listing.Index { return listing.IndexOf(filesInMember(files)) }
+				add(Member{member.Hash, files[0].Name}, files[0].DataBytes < member.Size, index)
+			}
+		}
 	}
 	return r
+}
+
+// pathOfBase returns the path of a base's file, or "" if there is none. If its file was moved to a
+// task, it first waits for the cache's copy.
+func (s *Store) pathOfBase(ctx context.Context, hash string) string {
+	s.mu.Lock()
+	t := s.fetching[hash]
+	s.mu.Unlock()
+	if t != nil && t.isCopy {
+		wake.Wait(ctx, t.done)
+	}
+
+	if e := s.lookup(hash); e != nil {
+		return e.path
+	}
+	return s.kept.find(hash)
 }
 
 func readIndex(path string, m Member) *listing.Index {
@@ -111,7 +161,7 @@ func readIndex(path string, m Member) *listing.Index {
 	if err != nil {
 		return nil
 	}
-	return listing.NewIndex(io.NewSectionReader(f, 0, info.Size()), m.Name, sumOfHash(m.Hash))
+	return listing.NewIndex(io.NewSectionReader(f, 0, info.Size()), sumOfHash(m.Hash))
 }
 
 // sumOfHash decodes a hex hash. It returns zero if the string is not a hash.
@@ -123,10 +173,11 @@ func sumOfHash(hash string) (sum listing.Sum) {
 }
 
 func (r *relativeFiles) close() {
-	if r.open != nil {
-		r.open.Close()
-		r.open = nil
-	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.open.Close() // it may be nil
+	r.open = nil
 }
 
 // relativeFile is an io.ReaderAt for one base of a relativeFiles, which opens the file on demand.
@@ -137,8 +188,11 @@ type relativeFile struct {
 
 func (f relativeFile) ReadAt(p []byte, at int64) (n int, err error) {
 	r := f.all
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
 	if r.open == nil || r.openPath != f.path {
-		r.close()
+		r.open.Close() // it may be nil
 		r.openPath = f.path
 		if r.open, err = os.Open(f.path); err != nil {
 			return 0, err

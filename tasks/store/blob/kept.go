@@ -14,13 +14,15 @@ import (
 
 const (
 	// basesDir is appended to the store's directory path to name the directory of the kept bases.
-	basesDir = "-bases"
+	basesDir     = "-bases"
+	maxKeptBases = 1 << 14
+
 	// BaseTime is how long a base kept by KeepBases may remain after its blob was removed.
 	BaseTime = time.Hour
 )
 
 // keptBases keeps hard links to received blobs, so that they can still serve as bases after the
-// blobs are removed. On a nil *keptBases, add and list do nothing.
+// blobs are removed. On a nil *keptBases, add, find and members do nothing.
 type keptBases struct {
 	dir string // constant
 
@@ -30,14 +32,14 @@ type keptBases struct {
 }
 
 type keptBase struct {
-	sentBlob
-	name string    // Member.Name; lost on restart
-	seen time.Time // when the store was last known to have the blob, or when it was opened
+	Member // its Name is lost on restart
+	size   int64
+	seen   time.Time // when the store was last known to have the blob, or when it was opened
 }
 
 // KeepBases takes the place of UseChunks in a store that has no cache, such as a keeper's. The
-// store keeps a hard link to each blob that came with a Kin.Family, and to each blob of at least
-// 128 KiB that Pull got over a slow link (under 30 MB/s), until TrimBases or Shrink removes it.
+// store keeps a hard link to each blob that came with Kin.OnAnyLink, and to each blob of at least
+// 128 KiB that came over a slow link (under 30 MB/s), until TrimBases or Shrink removes it.
 // These bases are used for downloads from any sender, so all senders must be allowed to read each
 // other's blobs.
 //
@@ -53,7 +55,7 @@ func (s *Store) KeepBases() {
 	for _, f := range files {
 		st, err := f.Info()
 		if err == nil && tasks.IsHash(f.Name()) {
-			k.bases = append(k.bases, keptBase{sentBlob: sentBlob{f.Name(), st.Size()}, seen: time.Now()})
+			k.bases = append(k.bases, keptBase{Member: Member{Hash: f.Name()}, size: st.Size(), seen: time.Now()})
 			written[f.Name()] = st.ModTime()
 		}
 	}
@@ -61,7 +63,7 @@ func (s *Store) KeepBases() {
 }
 
 // HasBases reports whether KeepBases has kept a blob.
-func (s *Store) HasBases() bool { return len(s.kept.list()) > 0 }
+func (s *Store) HasBases() bool { return len(s.kept.members()) > 0 }
 
 // TrimBases removes the oldest bases kept by KeepBases until the rest take at most limit bytes. It
 // also removes bases whose blobs have been gone for BaseTime. It returns the bytes freed. A base
@@ -83,15 +85,15 @@ func (s *Store) TrimBases(limit int64) (freed int64) {
 			b.seen = time.Now()
 		}
 
-		fits := total+b.Size <= limit && len(staying) < maxBlobsOfAHost
+		fits := total+b.size <= limit && len(staying) < maxKeptBases
 		if fits && time.Since(b.seen) < BaseTime {
 			staying = append(staying, b)
-			total += b.Size
+			total += b.size
 			continue
 		}
 
 		if err := os.Remove(k.path(b.Hash)); err == nil && !hasBlob {
-			freed += b.Size
+			freed += b.size
 		}
 	}
 
@@ -101,6 +103,17 @@ func (s *Store) TrimBases(limit int64) (freed int64) {
 }
 
 func (k *keptBases) path(hash string) string { return filepath.Join(k.dir, hash) }
+
+// find returns the path of a base, or "" if it isn't kept.
+func (k *keptBases) find(hash string) string {
+	if k == nil {
+		return ""
+	}
+	if _, err := os.Stat(k.path(hash)); err != nil {
+		return ""
+	}
+	return k.path(hash)
+}
 
 // add keeps a hard link to a blob's file. If that fails, as on a file system without hard links,
 // the blob's next version is downloaded whole.
@@ -122,30 +135,20 @@ func (k *keptBases) add(m Member, e *entry) {
 	if err := os.Link(e.path, k.path(hash)); err != nil {
 		return
 	}
-	k.bases = append(k.bases, keptBase{sentBlob: sentBlob{hash, e.size}, name: m.Name, seen: time.Now()})
+	k.bases = append(k.bases, keptBase{Member: m, size: e.size, seen: time.Now()})
 }
 
-// list returns the bases, the latest one first.
-func (k *keptBases) list() (blobs []sentBlob) {
+// members returns the bases, the latest one first.
+func (k *keptBases) members() (members []Member) {
 	if k == nil {
 		return nil
 	}
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, b := range slices.Backward(k.bases) {
-		blobs = append(blobs, b.sentBlob)
-	}
-	return blobs
-}
-
-// members returns the bases as Members for a transfer by listing, the latest one first.
-func (k *keptBases) members() (members []Member) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
 
 	for _, b := range slices.Backward(k.bases) {
-		members = append(members, Member{b.Hash, b.name})
+		members = append(members, b.Member)
 	}
 	return members
 }
@@ -163,7 +166,7 @@ func (s *Store) restoreKept(ctx context.Context, hash string) bool {
 	}
 	defer os.Remove(link)
 
-	found, _, err := s.putLinked(ctx, link, &entry{verified: true, puts: 1})
+	found, _, err := s.putLinked(ctx, link, &entry{verified: true, puts: 1, likeName: hash})
 	if err == nil && found != hash {
 		s.Withdraw(found)
 	}

@@ -17,16 +17,27 @@ func (s *Store) PutLinked(ctx context.Context, name string) (hash string, size i
 	return s.putLinked(ctx, filepath.Join(s.dir, name), &entry{verified: true, puts: 1})
 }
 
-// TakeStaged stores the staged blob f of this Store under its hash and holds it once, like Take. If
-// ctx comes from AsValue, it hard-links the file instead of copying it, where possible.
-func (s *Store) TakeStaged(ctx context.Context, f *os.File, limit int64) (hash string, _ int64, err error) {
+// TakeStaged has the effect of Download for a blob that this Store has staged. It hard-links the
+// file of a value instead of copying it, where possible.
+func (s *Store) TakeStaged(ctx context.Context, r Request, limit int64) (hash string, _ int64, err error) {
+	f, _, err := s.Get(r.Name)
+	if err != nil {
+		return "", 0, err
+	}
+	defer f.Close()
+
 	link := filepath.Join(s.dir, incoming+rand.Text())
-	if !isValue(ctx) || os.Link(f.Name(), link) != nil {
+	if !r.IsValue || os.Link(f.Name(), link) != nil {
 		return s.Take(ctx, f, limit)
 	}
 
 	defer os.Remove(link)
-	return s.putLinked(ctx, link, &entry{verified: true, holds: 1})
+
+	e := &entry{verified: true, holds: 1}
+	if r.SkipsHash {
+		e.likeName = unhashedPrefix
+	}
+	return s.putLinked(ctx, link, e)
 }
 
 func (s *Store) putLinked(ctx context.Context, path string, e *entry) (hash string, size int64, err error) {
@@ -47,11 +58,3 @@ func (h *Held) LinkTo(path string) bool {
 
 	return os.Link(h.Name(), path) == nil
 }
-
-type valueKey struct{}
-
-// AsValue returns a context which says that the blob being received is a call's value. The caller
-// reads such a value at once and then removes it, so no Sync follows.
-func AsValue(ctx context.Context) context.Context { return context.WithValue(ctx, valueKey{}, true) }
-
-func isValue(ctx context.Context) bool { return ctx.Value(valueKey{}) != nil }

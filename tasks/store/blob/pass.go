@@ -35,15 +35,16 @@ type Report func(ctx context.Context, left int64) (peers []string)
 
 // transfer is a download in progress, or a copy for the cache. Store.mu guards its fields.
 type transfer struct {
-	size    int64         // constant
-	entry   *entry        // constant; becomes the entry of the blob
-	done    chan struct{} // constant; closed at the end
-	isCopy  bool          // it is the copy for the cache
-	path    string        // the path of the download's incomplete file
-	name    string        // that file's name; empty unless other nodes may read it
-	checked int64         // bytes that have matched their marks
-	arrived int64         // bytes in the file
-	grown   chan struct{} // closed and replaced when checked or arrived changes
+	size             int64         // constant once other nodes may read the file
+	entry            *entry        // constant; becomes the entry of the blob; nil for a tree
+	done             chan struct{} // constant; closed at the end
+	arrivedInMembers func() int64  // set only for a tree, before it is reported
+	isCopy           bool          // it is the copy for the cache
+	path             string        // the path of the download's incomplete file
+	name             string        // that file's name; empty unless other nodes may read it
+	checked          int64         // bytes that have matched their marks
+	arrived          int64         // bytes in the file
+	grown            chan struct{} // closed and replaced when checked or arrived changes
 
 	isVouched bool // this node or a trusted one vouches for all data that the file has ever contained
 }
@@ -128,6 +129,9 @@ func (s *Store) keepReporting(t *transfer, report Report) {
 		}
 
 		done, _ := s.progress(t, t.size <= chunkBytes) // a small blob has no marks
+		if t.arrivedInMembers != nil {
+			done = t.arrivedInMembers()
+		}
 		report(s.ctx, t.size-done)
 	}
 }
@@ -250,7 +254,7 @@ func (s *Store) openChecked(ctx context.Context, hash string) (*os.File, *transf
 		if e := s.blobs[hash]; e != nil && !e.staged {
 			t = &transfer{size: e.size, entry: e, name: filepath.Base(e.path), checked: e.size, isVouched: e.vouchesLocked()}
 		}
-		if t == nil {
+		if t == nil || t.entry == nil { // a tree has no file
 			s.mu.Unlock()
 			return nil, nil, notFound(hash)
 		}

@@ -137,7 +137,7 @@ func (l *lan) fetch(ctx context.Context, to, from *node, peers ...*node) (wait f
 	var h *Held
 	var err error
 	var wg sync.WaitGroup
-	wg.Go(func() { h, err = to.Fetch(ctx, l.client, from.url(hash), hash, int64(len(large())), report) })
+	wg.Go(func() { h, err = to.fetchFrom(ctx, l.client, from.url(hash), hash, int64(len(large())), report) })
 	synctest.Wait()
 	return func() (*Held, error) {
 		if wg.Wait(); err == nil {
@@ -331,7 +331,7 @@ func TestReportsTellWhatIsLeft(t *testing.T) {
 		resume := master.pauseAt(chunkBytes + pieceBytes)
 		time.AfterFunc(ReportInterval*3/2, resume)
 		reports, hash, size := make(chan int64, 10), sum(large()), int64(len(large()))
-		h, err := l.node("a").Fetch(t.Context(), l.client, master.url(hash), hash, size, func(_ context.Context, left int64) []string {
+		h, err := l.node("a").fetchFrom(t.Context(), l.client, master.url(hash), hash, size, func(_ context.Context, left int64) []string {
 			reports <- left
 			return nil
 		})

@@ -153,7 +153,7 @@ func (d *download) receiveFromPeer(ctx context.Context, peers []string, receive 
 // checkSmall verifies the hash of a blob that has no marks. err is the download's result, and is
 // returned as it is if it isn't nil.
 func (d *download) checkSmall(err error) error {
-	if err == nil && d.sums.want == nil && d.sums.hash() != d.name {
+	if err == nil && d.sums.want == nil && d.isNamedByHash() && !d.sums.isNamed(d.Name) {
 		return fmt.Errorf("%w: a peer sent data with the wrong hash", ErrCorrupt)
 	}
 	return err

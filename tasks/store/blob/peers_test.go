@@ -56,7 +56,7 @@ func TestWrongSmallBlobOfAPeerIsReplaced(t *testing.T) {
 
 				worker := l.node("worker")
 				report := func(context.Context, int64) []string { return []string{peer.url(hash)} }
-				h, err := worker.Fetch(t.Context(), l.client, master.url(hash), hash, int64(len(small)), report)
+				h, err := worker.fetchFrom(t.Context(), l.client, master.url(hash), hash, int64(len(small)), report)
 				if err != nil {
 					t.Fatalf("Fetch = %v", err)
 				}
@@ -75,7 +75,8 @@ func TestSlowReceiverStaysWithItsPeer(t *testing.T) {
 		hash := mustPut(t, peer.Store, large())
 		size := int64(len(large()))
 
-		d, err := l.node("worker").beginDownload(l.client, master.url(hash), hash, size)
+		request := requestIn(Kin{}, l.client, master.url(hash), hash, size)
+		d, err := l.node("worker").beginDownload(&request)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +84,7 @@ func TestSlowReceiverStaysWithItsPeer(t *testing.T) {
 
 		d.sums.sha = slowHash{d.sums.sha}
 		d.offer(&transfer{size: size, grown: make(chan struct{})})
-		if err := d.run(t.Context(), []string{peer.url(hash)}); err != nil {
+		if err := d.receiveWhole(t.Context(), []string{peer.url(hash)}); err != nil {
 			t.Fatalf("the download has failed: %v", err)
 		}
 		if len(master.ranges) > 0 {

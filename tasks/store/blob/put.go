@@ -57,8 +57,9 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 	}
 	defer in.discard()
 
-	in.source = newPutReader(ctx, r)
+	in.source = newPutReader(r)
 	in.original = !e.cached
+	in.hasHoles = e.kind == budget.Temp
 	if err := in.copy(ctx, in.source, limit); err != nil {
 		if errors.Is(err, ErrTooLarge) {
 			err = fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit)
@@ -66,7 +67,7 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 		return "", 0, err
 	}
 
-	hash = in.sums.hash()
+	hash = nameLike(e.likeName, in.sums.hash())
 	_, err = in.commit(hash, e)
 	return hash, in.size, err
 }
@@ -79,7 +80,8 @@ type inbound struct {
 	sums *sums
 	size int64 // bytes written and added to sums
 
-	source   *putReader // set by put and pull.replace; otherwise nil
+	source   *putReader // set by put; otherwise nil
+	hasHoles bool       // long runs of zeros become holes
 	original bool       // the blob is not just a cached copy
 
 	ownWork atomic.Int64 // nanoseconds of writing and hashing; any goroutine may use it
@@ -148,7 +150,7 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 
 	disk := in.newWriteback()
 	defer disk.Stop()
-	punchHoles := in.holePuncher(ctx)
+	punchHoles := in.holePuncher()
 
 	for ctx.Err() == nil && !in.sums.bad.Load() {
 		disk.Grow(in.size)

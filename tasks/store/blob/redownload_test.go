@@ -24,7 +24,7 @@ func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func fetchDirectly(t *testing.T, to, from *Store, b []byte) (*Held, error) {
 	client := &http.Client{Transport: direct{from}}
-	return to.Fetch(t.Context(), client, "http://sender"+Path+sum(b), sum(b), int64(len(b)), nil)
+	return to.fetchFrom(t.Context(), client, "http://sender"+Path+sum(b), sum(b), int64(len(b)), nil)
 }
 
 // mustFetchIntact fetches b, and compares the contents. The blob stays held.
@@ -165,7 +165,7 @@ func TestOutputThatWaitedThroughARestartIsChecked(t *testing.T) {
 		}
 		master := mustOpen(t, t.TempDir())
 		receive := func() error {
-			_, err := master.Receive(t.Context(), &http.Client{Transport: direct{worker}}, "http://worker"+Path+name, size)
+			_, err := master.receive(t.Context(), &http.Client{Transport: direct{worker}}, "http://worker"+Path+name, size)
 			return err
 		}
 		if err := receive(); err != nil {

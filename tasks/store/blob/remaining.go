@@ -2,7 +2,6 @@ package blob
 
 import (
 	"bytes"
-	"context"
 	"io"
 
 	"github.com/scagent/scagent/tasks/store/fsutil"
@@ -12,14 +11,10 @@ import (
 // out how much space it needs.
 const maxReadAhead = 16 << 20
 
-type sizeKey struct{}
-
-// WithSize returns a context that tells Put and Take the size of their data. On a full disk, they
-// then ask the function set by SetRoom for exactly the space that they need. A size below 1 means
-// that it is unknown.
-func WithSize(ctx context.Context, size int64) context.Context {
-	return context.WithValue(ctx, sizeKey{}, size)
-}
+// Sized returns a reader that tells Put and Take the size of its data. On a full disk, they then
+// ask the function set by SetRoom for exactly the space that they need. A size below 1 means that it
+// is unknown.
+func Sized(r io.Reader, size int64) io.Reader { return &putReader{r: r, size: size} }
 
 // putReader reads the data of Put, and finds out how much of it remains.
 type putReader struct {
@@ -30,12 +25,11 @@ type putReader struct {
 	err   error // the error from r, returned after the bytes in ahead
 }
 
-func newPutReader(ctx context.Context, r io.Reader) *putReader {
-	size, _ := ctx.Value(sizeKey{}).(int64)
-	if size < 1 {
-		size = fsutil.SizeOf(r)
+func newPutReader(r io.Reader) *putReader {
+	if p, isSized := r.(*putReader); isSized {
+		return p
 	}
-	return &putReader{r: r, size: size}
+	return &putReader{r: r, size: fsutil.SizeOf(r)}
 }
 
 func (p *putReader) Read(b []byte) (n int, err error) {

@@ -18,7 +18,7 @@ func TestRemainingBytesOfPut(t *testing.T) {
 		{"the end is far", large, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := newPutReader(WithSize(t.Context(), c.announced), io.LimitReader(endless{}, c.size))
+			p := newPutReader(Sized(io.LimitReader(endless{}, c.size), c.announced))
 			io.CopyN(io.Discard, p, 10)
 			if n, known := p.remaining(); known != c.known || known && n != c.size-10 {
 				t.Errorf("remaining = %d, %t; want %d, %t", n, known, c.size-10, c.known)

@@ -45,23 +45,32 @@ func (s *Store) PutRetained(ctx context.Context, r io.Reader, limit int64) (hash
 	return hash, size, err
 }
 
-// PutAgain has the effect of PutRetained on a blob that the store still has, so the caller needn't
-// supply the data again. It returns the same errors as Get.
-func (s *Store) PutAgain(hash string) (size int64, err error) {
-	f, size, err := s.Get(hash)
-	if err != nil {
-		return 0, err
+// PutAgain has the effect of PutRetained on a blob or tree that the store still has, so the caller
+// needn't supply the data again. It returns the same errors as Get.
+func (s *Store) PutAgain(name string) (size int64, err error) {
+	hashes := s.BlobsOf(name)
+	for _, hash := range hashes {
+		f, _, err := s.Get(hash)
+		if err != nil {
+			return 0, err
+		}
+		f.Close()
 	}
-	f.Close()
+
+	size = s.SizeOf(name)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	e := s.blobs[hash]
-	if e == nil || !e.verified || e.staged {
-		return 0, notFound(hash)
+	for _, hash := range hashes {
+		if e := s.blobs[hash]; e == nil || !e.verified || e.staged {
+			return 0, notFound(hash)
+		}
 	}
-	s.mergeLocked(hash, e, &entry{isRetained: true, puts: 1})
-	s.families.add(OwnFamily, Member{Hash: hash})
+	for _, hash := range hashes {
+		s.mergeLocked(hash, s.blobs[hash], &entry{isRetained: true, puts: 1})
+	}
+
+	s.families.add(OwnFamily, Member{Hash: hashes[len(hashes)-1]})
 	return size, nil
 }

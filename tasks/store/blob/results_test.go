@@ -22,8 +22,8 @@ func (l *meteredLink) receiveWith(t *testing.T, to *Store, earlier, b []byte) (n
 		t.Fatal(err)
 	}
 
-	k := Kin{Bases: []Member{{Hash: mustPut(t, to, earlier), Name: "old"}}, Name: "new"}
-	hash, err = to.Receive(WithKin(t.Context(), k), &http.Client{Transport: l}, "http://host"+Path+name, size)
+	k := Kin{OnAnyLink: true, Bases: []Member{{Hash: mustPut(t, to, earlier), Name: "old"}}, Name: "new"}
+	hash, err = to.receiveIn(t.Context(), Wishes{Kin: k}, &http.Client{Transport: l}, "http://host"+Path+name, size)
 	if err != nil {
 		t.Fatalf("Receive = %v", err)
 	}
@@ -74,7 +74,7 @@ func TestCachedResultThatChangedAfterItsHashIsNotUsed(t *testing.T) {
 		}
 
 		l.from.CacheResult(staged, hash)
-		if h, err := l.from.Fetch(t.Context(), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(data)), nil); err == nil {
+		if h, err := l.from.fetchFrom(t.Context(), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(data)), nil); err == nil {
 			h.Close()
 			t.Error("Fetch has returned the changed file")
 		}
@@ -96,12 +96,12 @@ func TestDifferencesShareOneConnection(t *testing.T) {
 
 	data := make([]byte, 4<<20)
 	rand.Read(data)
-	k := Kin{Bases: []Member{{Hash: mustPut(t, to, data), Name: "app"}}, Name: "app"}
+	k := Kin{OnAnyLink: true, Bases: []Member{{Hash: mustPut(t, to, data), Name: "app"}}, Name: "app"}
 
 	for range 3 {
 		rand.Read(data[:100_000])
 		name, size, _ := from.StageBytes(data) // if this fails, so does Receive
-		if _, err := to.Receive(WithKin(t.Context(), k), server.Client(), server.URL+Path+name, size); err != nil {
+		if _, err := to.receiveIn(t.Context(), Wishes{Kin: k}, server.Client(), server.URL+Path+name, size); err != nil {
 			t.Fatal(err)
 		}
 	}

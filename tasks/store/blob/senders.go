@@ -8,15 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // Speeds in bytes a second.
 const (
 	// ChunkSpeed is roughly how fast two nodes can split a blob into chunks, and the receiver can
-	// copy and hash it. Over a faster link, blobs are downloaded whole, unless the caller names
-	// related blobs (WithKin, FetchVersion).
+	// copy and hash it. Over a faster link, blobs are downloaded whole, unless Kin.OnAnyLink
+	// is set.
 	ChunkSpeed = 150e6
 	// slowSpeed is the link speed below which making a local copy of a blob is negligible compared
 	// with downloading it.
@@ -32,15 +31,15 @@ const (
 	// estimate.
 	measuredBytes = 256 << 20
 
-	maxSenders      = 16
-	maxBlobsOfAHost = 1024
+	maxSenders = 16
+
 	// sendersFile is appended to the store's directory path to name the file that lists the slow
 	// hosts.
 	sendersFile = "-senders.json"
 )
 
-// senders remembers the hosts whose links are slower than ChunkSpeed, and the blobs that came from them. A nil
-// *senders records nothing and reports no slow link, but doesn't support blobsOf or encode.
+// senders remembers the hosts whose links are slower than ChunkSpeed. A nil *senders records
+// nothing and reports no slow link.
 type senders struct {
 	file delayedFile
 
@@ -51,17 +50,11 @@ type senders struct {
 
 // sender is a host on a slow link.
 type sender struct {
-	Bytes   float64    `json:"bytes"`   // the size of the latest full downloads
-	Seconds float64    `json:"seconds"` // the time that those downloads took
-	Used    time.Time  `json:"used"`
-	Blobs   []sentBlob `json:"blobs"` // the most recently used one last
+	Bytes   float64   `json:"bytes"`   // the size of the latest full downloads
+	Seconds float64   `json:"seconds"` // the time that those downloads took
+	Used    time.Time `json:"used"`
 
 	roundTrip time.Duration // estimated from the requests for outlines
-}
-
-type sentBlob struct {
-	Hash string `json:"hash"`
-	Size int64  `json:"size"`
 }
 
 // loadSenders reads the slow hosts that an earlier store saved. If the file is missing or invalid,
@@ -76,9 +69,6 @@ func loadSenders(path string) *senders {
 	}
 
 	maps.DeleteFunc(ss.byHost, func(_ string, h *sender) bool { return h == nil || h.Bytes <= 0 })
-	for _, h := range ss.byHost {
-		h.Blobs = slices.DeleteFunc(h.Blobs, func(b sentBlob) bool { return !tasks.IsHash(b.Hash) })
-	}
 	return ss
 }
 
@@ -105,10 +95,11 @@ func (ss *senders) measure(host string, size int64, took time.Duration) {
 
 	h := ss.byHost[host]
 	if h == nil {
-		h = &sender{Used: time.Now()}
+		h = &sender{}
 	}
 
 	weight := min(1, max(measuredBytes-float64(size), 0)/max(h.Bytes, 1))
+	h.Used = time.Now()
 	h.Bytes = weight*h.Bytes + float64(size)
 	h.Seconds = weight*h.Seconds + took.Seconds()
 	h.roundTrip -= h.roundTrip / 4 // decay, or an estimate that is too high would prevent new measurements
@@ -145,33 +136,6 @@ func (ss *senders) noteRoundTrip(host string, took time.Duration) {
 	h.roundTrip = took
 }
 
-// note records that a host has a blob, which can then serve as a base for downloads from that host.
-// It ignores small blobs, and hosts that aren't known to be slow.
-func (ss *senders) note(host, hash string, size int64) {
-	if ss == nil || size < chunk.MinBytes {
-		return
-	}
-
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-
-	h := ss.byHost[host]
-	if h == nil {
-		return
-	}
-
-	h.Used = time.Now()
-	b := sentBlob{hash, size}
-	if i := slices.Index(h.Blobs, b); i >= 0 { // a change of order isn't worth writing the file
-		h.Blobs = append(slices.Delete(h.Blobs, i, i+1), b)
-		return
-	}
-
-	surplus := max(len(h.Blobs)+1-maxBlobsOfAHost, 0)
-	h.Blobs = append(slices.Delete(h.Blobs, 0, surplus), b)
-	ss.file.changed()
-}
-
 // ask calls question with the host's record under the lock, and returns the result. It returns
 // false if the host's link isn't known to be slow.
 func (ss *senders) ask(host string, question func(*sender) bool) bool {
@@ -185,6 +149,9 @@ func (ss *senders) ask(host string, question func(*sender) bool) bool {
 	return h != nil && question(h)
 }
 
+// has reports whether the link to a host is slower than ChunkSpeed.
+func (ss *senders) has(host string) bool { return ss.ask(host, func(*sender) bool { return true }) }
+
 // isSlow reports whether the link to a host is slower than slowSpeed.
 func (ss *senders) isSlow(host string) bool {
 	return ss.ask(host, func(h *sender) bool { return h.Bytes < h.Seconds*slowSpeed })
@@ -193,17 +160,6 @@ func (ss *senders) isSlow(host string) bool {
 // chunksPay reports whether chunks can be faster than a whole download of size bytes from a host.
 func (ss *senders) chunksPay(host string, size int64) bool {
 	return size >= chunk.MinBytes && ss.ask(host, func(h *sender) bool { return h.saving(size) >= minSaving })
-}
-
-// blobsOf returns the blobs of a host, the most recently used one first.
-func (ss *senders) blobsOf(host string) (blobs []sentBlob) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	if h := ss.byHost[host]; h != nil {
-		blobs = slices.Clone(h.Blobs)
-	}
-	slices.Reverse(blobs)
-	return blobs
 }
 
 func (ss *senders) encode() ([]byte, error) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -59,6 +60,10 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
 	}
 
 	w.Header().Set("Content-Type", "application/octet-stream")
+	if filetree.IsTreeName(hash) {
+		s.serveTree(w, r, hash, onlyMarks)
+		return
+	}
 	if checked {
 		s.passOn(w, r, hash)
 		return

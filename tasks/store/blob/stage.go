@@ -14,7 +14,7 @@ import (
 )
 
 // Stage moves a file into the store under a new random name, which looks like a hash. Another node
-// can Receive it, and computes its hash. The blob is held once, and removed when it is released.
+// can Download it, and computes its hash. The blob is held once, and removed when it is released.
 // Stage copies and removes a file from another file system. The file must be a regular file, not a
 // symbolic link.
 //

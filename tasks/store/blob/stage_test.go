@@ -40,7 +40,7 @@ func TestReceiveReturnsTheHashOfAStagedFile(t *testing.T) {
 			t.Errorf("names %s and %s of a file with the hash %s", name, again, sum(b))
 		}
 		for _, client := range []*http.Client{srv.Client(), bulkClient()} {
-			hash, err := to.Receive(t.Context(), client, srv.URL+Path+name, int64(n))
+			hash, err := to.receive(t.Context(), client, srv.URL+Path+name, int64(n))
 			if err != nil || hash != sum(b) {
 				t.Fatalf("Receive of %d bytes = %s, %v, want %s", n, hash, err, sum(b))
 			}
@@ -50,7 +50,7 @@ func TestReceiveReturnsTheHashOfAStagedFile(t *testing.T) {
 			t.Errorf("it is held %d times, want 2", got)
 		}
 		from.Release(name)
-		if _, err := to.Receive(t.Context(), srv.Client(), srv.URL+Path+name, int64(n)); !errors.Is(err, ErrNotFound) {
+		if _, err := to.receive(t.Context(), srv.Client(), srv.URL+Path+name, int64(n)); !errors.Is(err, ErrNotFound) {
 			t.Errorf("Receive of a released blob = %v", err)
 		}
 		from.Release(again)
@@ -140,7 +140,7 @@ func TestReceiveRejectsDamagedData(t *testing.T) {
 		}
 		spoil(t, e.path, int64(n)-1)
 		for _, client := range []*http.Client{srv.Client(), bulkClient()} {
-			if hash, err := to.Receive(t.Context(), client, srv.URL+Path+name, int64(n)); !errors.Is(err, ErrCorrupt) {
+			if hash, err := to.receive(t.Context(), client, srv.URL+Path+name, int64(n)); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("Receive of %d damaged bytes = %s, %v, want ErrCorrupt", n, hash, err)
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/leftover"
@@ -78,9 +79,6 @@ type Store struct {
 	versions *projectVersions // nil without UseChunks
 	kept     *keptBases       // nil without KeepBases
 	indexes  indexes
-	lists    sync.Map // *description by descriptionKey, while being computed and for listTime afterwards
-
-	lastResults lastResults
 
 	expectsSync  atomic.Bool                   // set by ExpectSync
 	startWriting func(f *os.File, at, n int64) // nil except in tests; see fsutil.Writeback
@@ -88,6 +86,7 @@ type Store struct {
 	// mu guards the fields below. Except in Open, lend and breakSnapshotsLocked, it is not held over I/O.
 	mu        sync.Mutex
 	blobs     map[string]*entry    // by hash; a partial download's key is its name with the prefix incoming
+	trees     map[string]*tree     // by name; those that were used since Open
 	lastN     uint64               // the highest N used in a file name of the form HASH-N
 	fetched   int                  // the number of downloads that Fetch has started
 	unused    list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
@@ -106,7 +105,7 @@ type Store struct {
 
 	ctx     context.Context // cancelled by Close, while holding mu
 	stop    context.CancelFunc
-	wg      sync.WaitGroup // background work: marks, descriptions, reports, syncs and cache copies
+	wg      sync.WaitGroup // background work: marks, reports, syncs and cache copies
 	filling sync.Mutex     // held while a cache copy is made, so that there is one at a time
 }
 
@@ -136,7 +135,8 @@ type entry struct {
 
 	leftovers *leftoverSet // constant; nil unless it came from Leave
 
-	isRetained bool // it came from PutRetained, and enters the cache when it expires
+	likeName   string // before commit: if not empty, the blob gets this kind of name instead of its hash
+	isRetained bool   // it came from PutRetained, and enters the cache when it expires
 
 	cachedAs string // the hash that CacheResult has given to a staged blob, or empty
 
@@ -174,6 +174,7 @@ func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 		create:    os.CreateTemp,
 		unlink:    os.Remove,
 		blobs:     make(map[string]*entry),
+		trees:     make(map[string]*tree),
 		fetching:  make(map[string]*transfer),
 		damaged:   make(map[string]bool),
 		leftovers: make(map[leftover.Set]*leftoverSet),
@@ -378,6 +379,9 @@ func (s *Store) dropLocked(hash string, e *entry) {
 	}
 	s.uncacheLocked(e)
 	delete(s.blobs, hash)
+	if filetree.IsManifestName(hash) {
+		s.forgetTreeLocked(filetree.TreeName(hash))
+	}
 }
 
 // Stats counts the blobs of a Store.

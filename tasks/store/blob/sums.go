@@ -12,6 +12,8 @@ import (
 	"os"
 	"runtime"
 	"sync/atomic"
+
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // A mark is the checksum and the hash of a blob's data up to some offset. A blob has one mark at
@@ -73,6 +75,17 @@ func (p prefix) mark() []byte {
 func wholeSum(marks []byte) []byte { return marks[len(marks)-markBytes:][:crc32.Size] }
 
 func (p prefix) hash() string { return hex.EncodeToString(p.sha.Sum(nil)) }
+
+// isNamed reports whether a blob with this data has the given name.
+func (p prefix) isNamed(name string) bool { return nameLike(name, p.hash()) == name }
+
+// nameLike returns the name of the data with the given hash, if it is the same kind of blob as other.
+func nameLike(other, hash string) string {
+	if filetree.IsManifestName(other) {
+		return filetree.ManifestName(filetree.TreeName(hash))
+	}
+	return hash
+}
 
 // add feeds b into the sums, and checks the mark of each completed chunk. Once a mark has failed to
 // match, it ignores data until rewind is called.

@@ -57,6 +57,7 @@ func (s *Store) NoteVersion(j versions.Job) {
 	if s.versions == nil {
 		return
 	}
+	j.Inputs = s.blobsOfAll(j.Inputs)
 	j.Outputs = s.hashesOf(j.Outputs)
 
 	s.versions.mu.Lock()
@@ -64,6 +65,13 @@ func (s *Store) NoteVersion(j versions.Job) {
 
 	s.versions.table.Note(j, time.Now())
 	s.versions.file.changed()
+}
+
+func (s *Store) blobsOfAll(names []string) (hashes []string) {
+	for _, name := range names {
+		hashes = append(hashes, s.BlobsOf(name)...)
+	}
+	return hashes
 }
 
 // hashesOf replaces the names of staged blobs with their hashes, and omits those without one.
@@ -86,14 +94,11 @@ func (s *Store) hashesOf(names []string) (hashes []string) {
 // use for these blobs. DropSuperseded may then remove them within Grace, unless another client has
 // put them too.
 func (s *Store) EndUploads(hashes []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	for _, hash := range hashes {
-		if e := s.blobs[hash]; e != nil && e.isRetained && e.puts > 0 {
+	s.eachOf(s.blobsOfAll(hashes), func(_ string, e *entry) {
+		if e.isRetained && e.puts > 0 {
 			e.puts--
 		}
-	}
+	})
 }
 
 // DropSuperseded removes the cached and retained blobs that j supersedes, unless they are in use.

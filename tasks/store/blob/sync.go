@@ -6,10 +6,23 @@ import (
 	"runtime"
 
 	"github.com/scagent/scagent/tasks/store/fsutil"
+	"golang.org/x/sync/errgroup"
 )
 
-// Sync writes a blob to disk, so that it survives a crash of the machine. A second call does not wait for the disk.
+// maxTreeSyncs is how many blobs of a tree are synced together.
+const maxTreeSyncs = 1024
+
+// Sync writes a blob or tree to disk, so that it survives a crash of the machine. A second call does not wait for the disk.
 func (s *Store) Sync(hash string) error {
+	if s.treeOf(hash) != nil {
+		var syncs errgroup.Group
+		syncs.SetLimit(maxTreeSyncs)
+		for _, hash := range s.BlobsOf(hash) {
+			syncs.Go(func() error { return s.Sync(hash) })
+		}
+		return syncs.Wait()
+	}
+
 	e := s.lookup(hash)
 	if e == nil {
 		return notFound(hash)

@@ -26,7 +26,7 @@ const tempMarker = "temp-"
 // KeepTemp adds a regular file to the cache as the only copy of a blob, which stays until it is evicted. It moves the
 // file if it can.
 func (s *Store) KeepTemp(ctx context.Context, path string) (hash string, size int64, err error) {
-	hash, size, err = s.adopt(WithHoles(ctx), path, &entry{verified: true, cached: true, holds: 1})
+	hash, size, err = s.adopt(ctx, path, &entry{verified: true, cached: true, holds: 1, kind: budget.Temp})
 	if err != nil {
 		return "", 0, err
 	}
@@ -78,13 +78,13 @@ func (s *Store) moveIn(ctx context.Context, path string, st fs.FileInfo, e *entr
 		return "", 0, s.writeError(err)
 	}
 
-	in.sums = newSums(needsHash(ctx))
+	in.sums = newSums(!IsUnhashed(e.likeName))
 	if err := in.sums.read(ctx, io.LimitReader(in.f, st.Size())); err != nil {
 		return "", 0, err
 	}
 
 	in.size = in.sums.size
-	hash = in.sums.nameForStore()
+	hash = nameLike(e.likeName, in.sums.nameForStore())
 	_, err = in.commit(hash, e)
 	return hash, in.size, err
 }

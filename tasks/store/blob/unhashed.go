@@ -1,7 +1,6 @@
 package blob
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
@@ -26,16 +25,6 @@ func NewUnhashedName() string {
 
 // IsUnhashed reports whether a name is from NewUnhashedName.
 func IsUnhashed(name string) bool { return strings.HasPrefix(name, unhashedPrefix) }
-
-type withoutHashKey struct{}
-
-// WithoutHash returns a context like AsValue, for a value that no task will refer to. Receive and
-// TakeStaged then skip hashing, and return a name from NewUnhashedName.
-func WithoutHash(ctx context.Context) context.Context {
-	return context.WithValue(AsValue(ctx), withoutHashKey{}, true)
-}
-
-func needsHash(ctx context.Context) bool { return ctx.Value(withoutHashKey{}) == nil }
 
 // nameForStore returns the hash of the data, or an unhashed name if that was not computed.
 func (s *sums) nameForStore() string {
@@ -78,23 +67,4 @@ func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
 
 	s.markTemp(name)
 	return nil
-}
-
-// fetchUnhashed downloads a blob that has no hash, and compares it only with its checksums. It uses
-// no peers or bases.
-func (d *download) fetchUnhashed(ctx context.Context, t *transfer) (*entry, error) {
-	if err := d.askMarks(ctx); err != nil {
-		return nil, err
-	}
-	if d.sums.want == nil {
-		return nil, notFound(d.name)
-	}
-
-	d.sums.sha = nil
-	if err := d.run(ctx, nil); err != nil {
-		return nil, err
-	}
-
-	t.entry.verified = true
-	return d.commit(d.name, t.entry)
 }

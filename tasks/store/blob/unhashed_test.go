@@ -38,7 +38,7 @@ func TestUnhashedBlobIsComparedWithItsChecksums(t *testing.T) {
 		name := keepUnhashed(t, holder.Store, data)
 
 		worker := l.node("worker")
-		h, err := worker.Fetch(t.Context(), l.client, holder.url(name), name, minSharedBytes, nil)
+		h, err := worker.fetchFrom(t.Context(), l.client, holder.url(name), name, minSharedBytes, nil)
 		if err != nil {
 			t.Fatalf("Fetch = %v", err)
 		}
@@ -52,7 +52,7 @@ func TestUnhashedBlobIsComparedWithItsChecksums(t *testing.T) {
 				w.Write(make([]byte, minSharedBytes))
 			}
 		}))
-		if _, err := l.node("other").Fetch(t.Context(), l.client, holder.url(name), name, minSharedBytes, nil); !errors.Is(err, ErrCorrupt) {
+		if _, err := l.node("other").fetchFrom(t.Context(), l.client, holder.url(name), name, minSharedBytes, nil); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("Fetch of other bytes = %v, want ErrCorrupt", err)
 		}
 	})
@@ -75,7 +75,7 @@ func TestOnlyReceivedUnhashedBlobOutlastsRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		received, err := master.Receive(WithoutHash(t.Context()), l.client, worker.url(staged), size)
+		received, err := master.receiveIn(t.Context(), Wishes{IsValue: true, SkipsHash: true}, l.client, worker.url(staged), size)
 		if err != nil {
 			t.Fatalf("Receive = %v", err)
 		}

@@ -2,7 +2,7 @@ package blob
 
 import "github.com/scagent/scagent/tasks/store/fsutil"
 
-// ExpectSync tells the store that Sync usually follows Put, Take and Receive. The disk then writes a large blob
+// ExpectSync tells the store that Sync usually follows Put, Take and Download. The disk then writes a large blob
 // while it arrives, and Sync waits only for the rest. ExpectSync may be called while the store is used.
 func (s *Store) ExpectSync() { s.expectsSync.Store(true) }
 

@@ -30,13 +30,7 @@ func CopyEntries(w *Writer, r *Reader, keep func(name string) bool) error {
 
 // copyEntry adds the current entry of r, with its content.
 func copyEntry(w *Writer, r *Reader, e *Entry) error {
-	h := e.head()
-	h.Holes = r.spans != nil
-	for _, s := range r.spans {
-		h.Data = append(h.Data, s.at, s.n)
-	}
-
-	if err := w.headWith(h, e.Input); err != nil {
+	if err := w.headWithLayout(e, layoutOf(r.spans, e.Size)); err != nil {
 		return err
 	}
 	_, err := io.CopyBuffer(writeOnly{w.w}, r, w.buf)

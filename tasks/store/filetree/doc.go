@@ -17,10 +17,12 @@
 // changed. A project's result includes a Former, which describes the earlier state, for each entry
 // that it replaces or removes.
 //
+// A large directory isn't stored or sent as one stream, but as a [Manifest]: the tree with the data
+// of each file replaced by its SHA-256, and the list of the blobs that contain this data. A Stream
+// turns it back into the tree, so code that reads a tree needn't know in which form it has arrived.
+//
 // The package also provides these helpers:
 //
-//   - Sections tells package chunk where heads and file data end, so that a file is sent only once
-//     whatever its name and time.
 //   - FromTar and TarWriter convert from and to tar archives, for clients in other languages.
 //   - Glob finds the files to pack from the patterns that users write.
 package filetree

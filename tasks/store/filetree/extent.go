@@ -12,7 +12,11 @@ type Extent struct{ At, End int64 }
 // extents must be in ascending order. If from can seek, the other entries are not read.
 func Extract(from io.Reader, extents []Extent) io.Reader {
 	const endOfTree = "\x00"
-	return io.MultiReader(&extractor{from: from, extents: extents}, strings.NewReader(endOfTree))
+	tree := io.MultiReader(&extractor{from: from, extents: extents}, strings.NewReader(endOfTree))
+	if d, hasManifest := from.(described); hasManifest {
+		return describedExtract{tree, d, extents}
+	}
+	return tree
 }
 
 type extractor struct {

@@ -68,12 +68,28 @@ type Packer struct {
 	Skip func(path, name string) bool
 
 	w     *Writer
+	list  func(e *Entry, path string, st fs.FileInfo) // set by NewLister
 	seen  Links
 	above []fs.FileInfo // the directories above the current file
 }
 
 // NewPacker returns a Packer that adds to w.
 func NewPacker(w *Writer) *Packer { return &Packer{w: w, seen: Links{}} }
+
+// NewLister returns a Packer that opens no file, and passes the entries to list instead of packing
+// them. path and st are set for the files whose data belongs into the tree.
+func NewLister(list func(e *Entry, path string, st fs.FileInfo)) *Packer {
+	return &Packer{list: list, seen: Links{}}
+}
+
+// put adds an entry without data.
+func (p *Packer) put(e *Entry) error {
+	if p.list == nil {
+		return p.w.Add(e)
+	}
+	p.list(e, "", nil)
+	return nil
+}
 
 // Add adds a file, or a directory with everything below it, to the tree under name, where "." is
 // the top of the tree. If file is a symbolic link, Add adds its target. It follows links below file
@@ -153,7 +169,7 @@ func (p *Packer) add(file, below, top string, st fs.FileInfo) error {
 
 func (p *Packer) dir(file, below, top string, e *Entry, st fs.FileInfo) error {
 	if e.Name != "." {
-		if err := p.w.Add(e); err != nil {
+		if err := p.put(e); err != nil {
 			return err
 		}
 	}
@@ -223,7 +239,7 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 	}
 	e.Target = filepath.ToSlash(target)
 	if LeadsInside(below, e.Target) {
-		return p.w.Add(e)
+		return p.put(e)
 	}
 
 	if p.CopyOutside {
@@ -236,7 +252,7 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 		p.OutsideLink(file)
 	}
 	p.Note(fmt.Sprintf("%s was uploaded as a symbolic link, because its target %s is outside the directory", file, target))
-	return p.w.Add(e)
+	return p.put(e)
 }
 
 // isAbove reports whether st is one of the directories above the current file. Copying such a
@@ -252,7 +268,11 @@ func (p *Packer) file(file string, e *Entry, st fs.FileInfo) error {
 		e.Apart = p.Apart(file, e.Name, st)
 	}
 	if e.Same != "" || e.Apart {
-		return p.w.Add(e)
+		return p.put(e)
+	}
+	if p.list != nil {
+		p.list(e, file, st)
+		return nil
 	}
 
 	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it

@@ -21,12 +21,20 @@ type Reader struct {
 	// validated.
 	EachFormer func(*Former)
 
-	r     *bufio.Reader
+	from  io.Reader
+	r     *bufio.Reader // reads from from
+	head  []byte        // the encoded head of the current entry, until buf is used again
 	buf   []byte
 	left  int64  // bytes of the current entry's content that were not read yet
 	spans []span // the parts of the file that have data; nil if it has no holes
 
 	extent Extent // the current entry's position in the tree
+
+	// If the source has a manifest, these fields take the place of r.
+	described described
+	stream    *Stream  // nil before the first entry
+	current   *Listed  // the entry that Next returned last
+	listed    []Listed // the entries after it
 }
 
 // NewReader returns a Reader of the tree in r. It buffers r.
@@ -36,15 +44,24 @@ func NewReader(r io.Reader) *Reader { return NewReaderOfSize(r, readAheadBytes) 
 // for a small tree.
 func NewReaderOfSize(r io.Reader, size int64) *Reader {
 	n := int(min(max(size, minBufBytes), readAheadBytes))
-	return &Reader{r: bufio.NewReaderSize(r, n), buf: make([]byte, min(n, bufBytes))}
+	if d, hasManifest := r.(described); hasManifest {
+		return &Reader{described: d, buf: make([]byte, min(n, bufBytes))}
+	}
+	return &Reader{from: r, r: bufio.NewReaderSize(r, n), buf: make([]byte, min(n, bufBytes))}
 }
 
 // Read reads the content of the entry that Next returned last.
-func (r *Reader) Read(p []byte) (int, error) {
+func (r *Reader) Read(p []byte) (n int, err error) {
 	if r.left == 0 {
 		return 0, io.EOF
 	}
-	n, err := r.r.Read(p[:min(int64(len(p)), r.left)])
+
+	if r.current != nil {
+		n, err = r.stream.readData(p, r.current, r.left)
+	} else {
+		n, err = r.r.Read(p[:min(int64(len(p)), r.left)])
+	}
+
 	r.left -= int64(n)
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
@@ -55,45 +72,60 @@ func (r *Reader) Read(p []byte) (int, error) {
 // Next returns the next entry or, in place of one, a note on a file that was left out. The
 // error is io.EOF after the last. Next checks names with tasks.CheckRemotePath.
 func (r *Reader) Next() (e Entry, note string, err error) {
+	next := r.nextInTree
+	if r.described != nil {
+		next = r.nextListed
+	}
+
 	for {
-		if e, note, err = r.next(); err != errFormer {
-			return e, note, err
+		h, err := next()
+		if err != nil {
+			return e, "", err
+		}
+
+		r.left = h.DataBytes
+		r.spans = h.spans
+		if h.Former == nil {
+			return h.Entry, h.Note, nil
+		}
+		if r.EachFormer != nil {
+			r.EachFormer(h.Former)
 		}
 	}
 }
 
-var errFormer = errors.New("the head is that of a Former")
-
-func (r *Reader) next() (e Entry, note string, err error) {
-	// Skip the unread content of the previous entry.
-	if _, err := io.CopyBuffer(writeOnly{io.Discard}, struct{ io.Reader }{r}, r.buf); err != nil {
-		return e, "", badTree("%v", err)
+// nextInTree skips the unread data of the previous entry, and reads the next head.
+func (r *Reader) nextInTree() (h Head, err error) {
+	if err := r.skip(); err != nil {
+		return h, badTree("%v", err)
+	}
+	if r.head, err = ReadHead(r.r, r.buf); err != nil {
+		return h, err
 	}
 
-	encoded, err := ReadHead(r.r, r.buf)
-	if err != nil {
-		return e, "", err
-	}
-	h, err := ParseHead(encoded)
-	if err != nil {
-		return e, "", err
+	h, err = ParseHead(r.head)
+	r.extent = Extent{At: r.extent.End, End: r.extent.End + int64(len(r.head)) + h.DataBytes}
+	return h, err
+}
+
+// skip passes over the unread data of the current entry. It doesn't read it if the source can seek.
+func (r *Reader) skip() error {
+	if seeker, canSeek := r.from.(io.Seeker); canSeek && r.left > int64(r.r.Size()) {
+		if _, err := seeker.Seek(r.left-int64(r.r.Buffered()), io.SeekCurrent); err == nil { // a pipe is an *os.File too
+			r.r.Reset(r.from)
+			r.left = 0
+		}
 	}
 
-	r.left = h.DataBytes
-	r.spans = h.spans
-	r.extent = Extent{At: r.extent.End, End: r.extent.End + int64(len(encoded)) + h.DataBytes}
-
-	if h.Former == nil {
-		return h.Entry, h.Note, nil
-	}
-	if r.EachFormer != nil {
-		r.EachFormer(h.Former)
-	}
-	return e, "", errFormer
+	_, err := io.CopyBuffer(writeOnly{io.Discard}, struct{ io.Reader }{r}, r.buf)
+	return err
 }
 
 // Extent returns the byte range in the tree of the entry that Next returned last.
 func (r *Reader) Extent() Extent { return r.extent }
+
+// DataBytes returns how many bytes of the current file Read has yet to return.
+func (r *Reader) DataBytes() int64 { return r.left }
 
 // DataRanges returns the offset and length of each part of the current file that is not a hole.
 // Read returns the bytes of these parts. The result is nil for a file without holes.

@@ -58,3 +58,50 @@ func CopySparse(to *os.File, from io.Reader) (int64, error) {
 	}
 	return size, to.Truncate(size)
 }
+
+// Layout says which ranges of a file contain data.
+type Layout struct {
+	Size     int64
+	HasHoles bool
+	Ranges   []int64 // with HasHoles, the offset and the length of each range in turn
+}
+
+// LayoutOf returns the layout of the first size bytes of f.
+func LayoutOf(f *os.File, size int64) Layout { return layoutOf(dataSpans(f, size), size) }
+
+func layoutOf(spans []span, size int64) Layout {
+	l := Layout{Size: size, HasHoles: spans != nil}
+	for _, s := range spans {
+		l.Ranges = append(l.Ranges, s.at, s.n)
+	}
+	return l
+}
+
+func (l Layout) spans() (_ []span, bytes int64) {
+	if !l.HasHoles {
+		return []span{{at: 0, n: l.Size}}, l.Size
+	}
+	return spansOf(l.Ranges, l.Size)
+}
+
+// Bytes returns the size of the data.
+func (l Layout) Bytes() int64 {
+	_, n := l.spans()
+	return n
+}
+
+// Copy writes the data of f through buf. If f has shrunk, it pads the data with zeros.
+func (l Layout) Copy(to io.Writer, f io.ReaderAt, buf []byte) (isPadded bool, _ error) {
+	spans, _ := l.spans()
+	for _, s := range spans {
+		n, err := io.CopyBuffer(writeOnly{to}, io.NewSectionReader(f, s.at, s.n), buf)
+		if err == nil && n < s.n {
+			isPadded = true
+			_, err = io.CopyN(to, zeros{}, s.n-n)
+		}
+		if err != nil {
+			return isPadded, err
+		}
+	}
+	return isPadded, nil
+}

@@ -1,6 +1,7 @@
 package filetree
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"golang.org/x/sync/errgroup"
 )
 
 // ParentMode is the mode of directories that are created only because a file needs them as parents.
@@ -40,11 +42,12 @@ type Unpacker struct {
 	// the file and its hard links are left out, and unpacking continues.
 	Skip func(error) bool
 	// Fill, if not nil, is called to write the content of each new file in a tree. It should call
-	// write, unless it has a faster way.
+	// write, unless it has a faster way. For a tree with a manifest, calls may overlap.
 	Fill func(f *os.File, e *Entry, write func() error) error
 	// TimeOf, if not nil, returns the modification time that an entry gets in place of the one in the tree.
 	TimeOf func(name string, inTree time.Time) time.Time
 
+	copies  *errgroup.Group // the large files that are being written
 	skipped map[string]bool // names of the files that Skip has left out
 
 	root  *os.Root
@@ -89,6 +92,14 @@ func (e *PathError) Unwrap() error { return e.Err }
 // Unpack unpacks the tree in r below the directory sub, where "." is the root. The caller must call
 // Finish afterwards.
 func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
+	u.copies = &errgroup.Group{}
+	u.copies.SetLimit(maxCopies)
+
+	err := u.unpack(ctx, r, sub)
+	return cmp.Or(err, u.copies.Wait())
+}
+
+func (u *Unpacker) unpack(ctx context.Context, r io.Reader, sub string) error {
 	for in := NewReader(r); ctx.Err() == nil; {
 		e, note, err := in.Next()
 		switch {
@@ -155,14 +166,50 @@ func (u *Unpacker) put(in *Reader, e *Entry) error {
 		return err
 	case e.Mode.Type() == fs.ModeSymlink:
 		return u.Symlink(e)
+	case in.current != nil && in.spans == nil && in.left >= minCopiedBytes && !u.Replace && u.Skip == nil:
+		return u.startCopy(in.stream, in.current, e)
 	}
 
 	return u.write(e, func(f *os.File) error {
-		if u.Fill == nil {
-			return CopyContent(f, in, e)
-		}
-		return u.Fill(f, e, func() error { return CopyContent(f, in, e) })
+		return u.fill(f, e, func() error { return CopyContent(f, in, e) })
 	})
+}
+
+func (u *Unpacker) fill(f *os.File, e *Entry, write func() error) error {
+	if u.Fill == nil {
+		return write()
+	}
+	return u.Fill(f, e, write)
+}
+
+// The kernel copies the large files of a manifest, several at a time, because each copy is limited
+// by its one core rather than by the disk.
+const (
+	minCopiedBytes = 1 << 20
+	maxCopies      = 4
+)
+
+// startCopy creates a file, and starts to fill it from its member. Finish sets its time.
+func (u *Unpacker) startCopy(from *Stream, listed *Listed, e *Entry) error {
+	d, err := u.enter(path.Dir(e.Name))
+	if err != nil {
+		return err
+	}
+
+	f, err := d.root.OpenFile(path.Base(e.Name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+
+	u.Later(*e)
+	u.copies.Go(func() error {
+		err := u.fill(f, e, func() error { return from.copyData(f, listed) })
+		if err := cmp.Or(err, f.Chmod(e.Mode), f.Close()); err != nil {
+			return &PathError{e.Name, err}
+		}
+		return nil
+	})
+	return nil
 }
 
 // File writes a file whose content was sent separately from its tree. from must supply exactly size
@@ -181,15 +228,21 @@ func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int6
 
 // CopyExactly copies a stream to f, and returns an error unless it has size bytes.
 func CopyExactly(f *os.File, from io.Reader, size int64) error {
-	n, err := copyToFile(f, from, size+1)
-	if err == nil && n != size {
-		err = fmt.Errorf("its size isn't the expected %d bytes", size)
-	}
-	return err
+	n, err := CopyAtMost(f, from, size+1)
+	return cmp.Or(err, CheckSize(n, size))
 }
 
-// copyToFile copies at most limit bytes. It writes a large stream in larger pieces than io.Copy.
-func copyToFile(f *os.File, from io.Reader, limit int64) (int64, error) {
+// CheckSize returns the error for a file of n bytes that should have had size.
+func CheckSize(n, size int64) error {
+	if n != size {
+		return fmt.Errorf("its size isn't the expected %d bytes", size)
+	}
+	return nil
+}
+
+// CopyAtMost copies at most limit bytes. It leaves that to the kernel if from is a file, and otherwise
+// writes a large stream in larger pieces than io.Copy.
+func CopyAtMost(f *os.File, from io.Reader, limit int64) (int64, error) {
 	const pieceBytes = 512 << 10
 
 	limited := io.LimitReader(from, limit)

@@ -168,33 +168,19 @@ func OnlyPartialNote(text string) []byte {
 // File adds a file of e.Size bytes with the content of f. If f has grown since, the extra bytes are
 // left out. If it has shrunk, File pads it with zeros and returns true for changed.
 func (w *Writer) File(e *Entry, f *os.File) (changed bool, err error) {
-	h := e.head()
-	spans := dataSpans(f, e.Size)
-	h.Holes = spans != nil
-	for _, s := range spans {
-		h.Data = append(h.Data, s.at, s.n)
-	}
-	if !h.Holes {
-		spans = []span{{at: 0, n: e.Size}}
-	}
-	if err := w.headWith(h, e.Input); err != nil {
+	l := LayoutOf(f, e.Size)
+	if err := w.headWithLayout(e, l); err != nil {
 		return false, err
 	}
+	return l.Copy(w.w, f, w.buf)
+}
 
-	for _, s := range spans {
-		n, err := io.CopyBuffer(writeOnly{w.w}, io.NewSectionReader(f, s.at, s.n), w.buf)
-		if err != nil {
-			return false, err
-		}
-
-		if n < s.n {
-			changed = true
-			if _, err := io.CopyN(w.w, zeros{}, s.n-n); err != nil {
-				return true, err
-			}
-		}
-	}
-	return changed, nil
+func (w *Writer) headWithLayout(e *Entry, l Layout) error {
+	h := e.head()
+	h.Size = l.Size
+	h.Holes = l.HasHoles
+	h.Data = l.Ranges
+	return w.headWith(h, e.Input)
 }
 
 // writeOnly hides the ReadFrom method of a writer, since ReadFrom would allocate a buffer of its own.

@@ -3,6 +3,8 @@ package listing
 import (
 	"cmp"
 	"slices"
+
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // A file that was both renamed and slightly edited, such as a rotated log, can be recognized only
@@ -44,21 +46,19 @@ func (m *Matching) GuessEarlier(bases []*Base, allowedBytes int64) {
 	}
 }
 
-func largeFilesBySize(bases []*Base) (files []found) {
-	for _, b := range bases {
-		for i := range b.Index.files {
-			if f := &b.Index.files[i]; f.Size >= minGuessedBytes/2 {
-				files = append(files, found{b, f})
-			}
+func largeFilesBySize(bases []*Base) (files []Found) {
+	for f := range filesOf(bases) {
+		if f.Size >= minGuessedBytes/2 {
+			files = append(files, f)
 		}
 	}
 
-	slices.SortStableFunc(files, func(a, b found) int { return cmp.Compare(a.Size, b.Size) })
+	slices.SortStableFunc(files, func(a, b Found) int { return cmp.Compare(a.Size, b.Size) })
 	return files
 }
 
-func nearestInSize(sorted []found, size int64) (nearest found) {
-	at, _ := slices.BinarySearchFunc(sorted, size, func(f found, size int64) int { return cmp.Compare(f.Size, size) })
+func nearestInSize(sorted []Found, size int64) (nearest Found) {
+	at, _ := slices.BinarySearchFunc(sorted, size, func(f Found, size int64) int { return cmp.Compare(f.Size, size) })
 
 	for _, f := range sorted[max(at-1, 0):min(at+1, len(sorted))] {
 		if !nearest.exists() || distance(f.Size, size) < distance(nearest.Size, size) {
@@ -67,3 +67,31 @@ func nearestInSize(sorted []found, size int64) (nearest found) {
 	}
 	return nearest
 }
+
+// Candidates returns the files in bases that may be earlier versions of a single file, the most
+// likely first: those with its path, with its base name, and then with a similar size. name may be
+// empty. isNamesake reports that the first has at least the same base name.
+func Candidates(bases []*Base, name string, size int64) (files []Found, isNamesake bool) {
+	wanted := namesOf(name)
+	rank := func(f Found) int64 {
+		switch has := f.name(); {
+		case name != "" && has.path == wanted.path:
+			return -2
+		case name != "" && has.base == wanted.base:
+			return -1
+		}
+		return max(distance(f.Size, size), size/64) // among nearly equal sizes, the order of the bases decides
+	}
+
+	for f := range filesOf(bases) {
+		if rank(f) < 0 || f.Size == size || size >= chunk.MinBytes && f.Size/2 <= size && size/2 <= f.Size {
+			files = append(files, f)
+		}
+	}
+
+	slices.SortStableFunc(files, func(a, b Found) int { return cmp.Compare(rank(a), rank(b)) })
+	return files, len(files) > 0 && rank(files[0]) < 0
+}
+
+// SetEarlier chooses the earlier version of the only file that was matched.
+func (m *Matching) SetEarlier(f Found) { m.files[0].earlier = f }

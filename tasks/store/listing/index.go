@@ -1,12 +1,13 @@
 package listing
 
 import (
-	"context"
+	"crypto/sha256"
 	"hash/maphash"
 	"io"
 	"path"
 	"sync"
 
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
@@ -35,45 +36,36 @@ func namesOf(name string) names {
 }
 
 // NewIndex builds the index of a blob by reading its entry headers. A blob that is not a tree is
-// indexed as a single file with the given name and sum.
-func NewIndex(blob *io.SectionReader, name string, sum Sum) *Index {
-	l := outline(blob)
-	if !l.isTree() {
-		l.Files[0].Sum = sum
+// indexed as a single file with the given sum.
+func NewIndex(blob *io.SectionReader, sum Sum) *Index {
+	var files []File
+	for r := filetree.NewReaderOfSize(blob, min(blob.Size(), 32<<10)); len(files) <= filetree.MaxManifestEntries; {
+		e, _, err := r.Next()
+		if err == io.EOF && r.Extent().End+1 == blob.Size() {
+			return IndexOf(files)
+		}
+		if err != nil {
+			break
+		}
+
+		if n := r.DataBytes(); n > 0 {
+			files = append(files, File{Name: e.Name, Range: chunk.Range{At: r.Extent().End - n, Size: n}})
+		}
 	}
-	return l.Index(name)
+	return IndexOf(OfFile(blob.Size(), sum).Files)
 }
 
-// Index returns the index of the blob that l describes. name is used only if the blob is a single
-// file rather than a tree.
-func (l *Listing) Index(name string) *Index {
-	x := &Index{files: make([]indexedFile, len(l.Files))}
-	for i, f := range l.Files {
-		x.files[i] = indexedFile{Range: f.Range, names: l.namesOf(i, name), sum: f.Sum}
+// IndexOf returns the index of a blob that contains the given files.
+func IndexOf(files []File) *Index {
+	x := &Index{files: make([]indexedFile, len(files))}
+	for i, f := range files {
+		x.files[i] = indexedFile{Range: f.Range, names: namesOf(f.Name), sum: f.Sum}
 	}
 	return x
 }
 
-func (l *Listing) namesOf(file int, nameOfBlob string) names {
-	if !l.isTree() {
-		return namesOf(nameOfBlob)
-	}
-	return namesOf(l.Files[file].Name)
-}
-
 // Len returns the number of files.
 func (x *Index) Len() int { return len(x.files) }
-
-// Resembling returns the files with the same base name as name, or with roughly the given size.
-func (x *Index) Resembling(name string, size int64) (files []chunk.Range) {
-	wanted := namesOf(name)
-	for i := range x.files {
-		if f := &x.files[i]; f.base == wanted.base || f.Size == size || isNear(f.Size, size) {
-			files = append(files, f.Range)
-		}
-	}
-	return files
-}
 
 // knownSum returns the sum of a file, or zero if it was not hashed yet.
 func (x *Index) knownSum(f *indexedFile) Sum {
@@ -83,12 +75,15 @@ func (x *Index) knownSum(f *indexedFile) Sum {
 }
 
 // sumOf returns the sum of a file of the blob, or zero if it cannot be read.
-func (x *Index) sumOf(ctx context.Context, blob io.ReaderAt, f *indexedFile) Sum {
+func (x *Index) sumOf(f Found) Sum {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
 	if f.sum == (Sum{}) {
-		f.sum, _ = sumOf(ctx, blob, f.Range)
+		h := sha256.New()
+		if n, _ := io.CopyBuffer(h, f.Data(), make([]byte, min(f.Size, 256<<10))); n == f.Size {
+			f.sum = Sum(h.Sum(nil))
+		}
 	}
 	return f.sum
 }

@@ -2,10 +2,8 @@ package listing
 
 import (
 	"bytes"
-	"encoding/hex"
 	"io"
 	"io/fs"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -32,18 +30,6 @@ func section(b []byte) *io.SectionReader {
 	return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
 }
 
-func TestListingKeepsItsFormat(t *testing.T) {
-	l, err := Of(t.Context(), section(sampleTree()), Sum{})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	golden, err := os.ReadFile("testdata/listing.golden")
-	if got := hex.EncodeToString(l.Encode()); err != nil || got != strings.TrimSpace(string(golden)) {
-		t.Errorf("Encode = %s, %v; want %s", got, err, golden)
-	}
-}
-
 // FuzzAssembly rebuilds any blob from its listing, an earlier one and the missing ranges.
 func FuzzAssembly(f *testing.F) {
 	f.Add(sampleTree(), sampleTree())
@@ -51,17 +37,16 @@ func FuzzAssembly(f *testing.F) {
 	f.Add(append(sampleTree(), 0), sampleTree())
 
 	f.Fuzz(func(t *testing.T, blob, earlier []byte) {
-		sent, err := Of(t.Context(), section(blob), Sum{})
-		if err != nil || len(blob) == 0 {
+		if len(blob) == 0 {
 			return
 		}
-		l, err := Read(bytes.NewReader(sent.Encode()))
+		l, err := Read(bytes.NewReader(Encode(t.Context(), section(blob), Sum{1})), int64(len(blob)))
 		if err != nil {
 			t.Fatalf("Read = %v", err)
 		}
 
-		base := &Base{Data: bytes.NewReader(earlier), Index: NewIndex(section(earlier), "", Sum{})}
-		plan := Match(t.Context(), l, "", []*Base{base}).Plan(nil)
+		base := NewBase(bytes.NewReader(earlier), NewIndex(section(earlier), Sum{}), "")
+		plan, _ := Match(t.Context(), l.Files, []*Base{base}).Plan(l)
 		ranges, _ := plan.Missing()
 
 		got, err := io.ReadAll(plan.Reader(chunk.Extract(bytes.NewReader(blob), ranges)))
@@ -71,18 +56,32 @@ func FuzzAssembly(f *testing.F) {
 	})
 }
 
-func FuzzRead(f *testing.F) {
-	l, _ := Of(f.Context(), section(sampleTree()), Sum{})
-	f.Add(l.Encode())
+func TestTreeNeedsOnlyItsNewFiles(t *testing.T) {
+	tree := sampleTree()
+	l, err := Read(strings.NewReader(chunk.Padding+string(Encode(t.Context(), section(tree), Sum{}))), int64(len(tree)))
+	if err != nil {
+		t.Fatal(err)
+	}
 
-	f.Fuzz(func(t *testing.T, encoded []byte) {
-		l, err := Read(bytes.NewReader(encoded))
-		if err != nil {
+	long := bytes.Repeat([]byte("text"), 20)
+	base := NewBase(bytes.NewReader(long), NewIndex(section(long), Sum{}), "renamed")
+	plan, _ := Match(t.Context(), l.Files, []*Base{base}).Plan(l)
+	if _, missing := plan.Missing(); missing != int64(len("inline")) {
+		t.Errorf("%d bytes are missing, want only those of the short file", missing)
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add(Encode(f.Context(), section(sampleTree()), Sum{}), int64(len(sampleTree())))
+	f.Fuzz(func(t *testing.T, encoded []byte, size int64) {
+		l, err := Read(bytes.NewReader(encoded), size)
+		if err != nil || size < 1 || size > 1<<20 {
 			return
 		}
 
-		if _, missing := Match(t.Context(), l, "", nil).Plan(nil).Missing(); missing+int64(len(l.frame)) != l.Size {
-			t.Errorf("the plan has %d missing bytes and %d others; want %d in all", missing, len(l.frame), l.Size)
+		plan, _ := Match(t.Context(), l.Files, nil).Plan(l)
+		if n, _ := io.Copy(io.Discard, plan.Reader(bytes.NewReader(make([]byte, size)))); n != size {
+			t.Errorf("the plan has %d bytes, want %d", n, size)
 		}
 	})
 }

@@ -1,10 +1,14 @@
 package listing
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"io"
+	"iter"
 	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
@@ -22,36 +26,66 @@ const (
 	minSearchedBytes = 4 << 20
 )
 
-// Base is a blob that the receiver already has, with its index. Data must be comparable.
+// Base is a blob that the receiver already has, with its index.
 type Base struct {
-	Data  io.ReaderAt
-	Index *Index
+	data  io.ReaderAt
+	index *Index
+	names names // zero unless they replace those in the index
 }
 
-// found is a file in a base.
-type found struct {
+// NewBase returns a base. data must be comparable. If the blob is a single file, name is its path.
+func NewBase(data io.ReaderAt, index *Index, name string) *Base {
+	b := &Base{data: data, index: index}
+	if name != "" && index.Len() == 1 {
+		b.names = namesOf(name)
+	}
+	return b
+}
+
+// IsTree reports whether the base contains several files.
+func (b *Base) IsTree() bool { return b.index.Len() > 1 }
+
+// Found is a file in a base.
+type Found struct {
 	base *Base
 	*indexedFile
 }
 
-func (f found) exists() bool { return f.base != nil }
+// filesOf yields the files of the bases in order.
+func filesOf(bases []*Base) iter.Seq[Found] {
+	return func(yield func(Found) bool) {
+		for _, b := range bases {
+			for i := range b.index.files {
+				if !yield(Found{b, &b.index.files[i]}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (f Found) exists() bool { return f.base != nil }
+func (f Found) name() names  { return cmp.Or(f.base.names, f.names) }
+
+// Data returns the data of the file.
+func (f Found) Data() *io.SectionReader { return io.NewSectionReader(f.base.data, f.At, f.Size) }
 
 // wantedFile is a file of a listing with the results of the search.
 type wantedFile struct {
 	*File
 	names
 
-	equal   found // a file in a base with the same content
-	earlier found // a file in a base with the same path, or else the same base name, or else a similar size
+	equal   Found // a file in a base with the same content
+	earlier Found // a file in a base with the same path, or else the same base name, or else a similar size
 
+	chunks        []chunk.Chunk // the sender's list, set by SetChunks
 	earlierChunks []chunk.Chunk // the chunks of earlier, set by CutEarlier
 }
 
 // Matching records where the receiver's bases contain the files of a listing. It is not safe for
 // concurrent use.
 type Matching struct {
-	listing *Listing
-	files   []wantedFile
+	files []wantedFile
 
 	// These track the files that haven't been found yet.
 	bySum        map[Sum][]*wantedFile
@@ -61,11 +95,10 @@ type Matching struct {
 	byPath, byBase map[uint64]*wantedFile
 }
 
-// Match looks for the files of a listing in bases. If several bases have an earlier version of a
-// file, the first one is used. name is the file's name if the blob is a single file rather than a
-// tree.
-func Match(ctx context.Context, l *Listing, name string, bases []*Base) *Matching {
-	m := newMatching(l, name)
+// Match looks for files in bases. If several bases have an earlier version of a file, the first one
+// is used.
+func Match(ctx context.Context, files []File, bases []*Base) *Matching {
+	m := newMatching(files)
 
 	// Most files keep their paths, so compare those first. The others are hashed afterwards, and
 	// only if they are still needed.
@@ -78,21 +111,18 @@ func Match(ctx context.Context, l *Listing, name string, bases []*Base) *Matchin
 		namedSizes[namedSize{m.files[i].base, m.files[i].Size}] = true
 	}
 
-	var moved, renamed []found
-	for _, b := range bases {
-		for i := range b.Index.files {
-			f := found{b, &b.Index.files[i]}
-			w := m.noteEarlier(f)
+	var moved, renamed []Found
+	for f := range filesOf(bases) {
+		w := m.noteEarlier(f)
 
-			switch {
-			case m.countBySize[f.Size] == 0:
-			case w != nil && w.Size == f.Size, b.Index.knownSum(f.indexedFile) != Sum{}:
-				m.compare(ctx, f)
-			case namedSizes[namedSize{f.indexedFile.base, f.Size}]:
-				moved = append(moved, f)
-			default:
-				renamed = append(renamed, f)
-			}
+		switch {
+		case m.countBySize[f.Size] == 0:
+		case w != nil && w.Size == f.Size, f.base.index.knownSum(f.indexedFile) != Sum{}:
+			m.compare(ctx, f)
+		case namedSizes[namedSize{f.name().base, f.Size}]:
+			moved = append(moved, f)
+		default:
+			renamed = append(renamed, f)
 		}
 	}
 
@@ -100,19 +130,18 @@ func Match(ctx context.Context, l *Listing, name string, bases []*Base) *Matchin
 	return m
 }
 
-func newMatching(l *Listing, name string) *Matching {
+func newMatching(files []File) *Matching {
 	m := &Matching{
-		listing:     l,
-		files:       make([]wantedFile, len(l.Files)),
+		files:       make([]wantedFile, len(files)),
 		bySum:       map[Sum][]*wantedFile{},
 		countBySize: map[int64]int{},
 		byPath:      map[uint64]*wantedFile{},
 		byBase:      map[uint64]*wantedFile{},
 	}
 
-	for i := range l.Files {
+	for i := range files {
 		w := &m.files[i]
-		*w = wantedFile{File: &l.Files[i], names: l.namesOf(i, name)}
+		*w = wantedFile{File: &files[i], names: namesOf(files[i].Name)}
 
 		m.bySum[w.Sum] = append(m.bySum[w.Sum], w)
 		m.countBySize[w.Size]++
@@ -127,21 +156,25 @@ func newMatching(l *Listing, name string) *Matching {
 
 // noteEarlier records f as the earlier version of a wanted file with the same path or base name,
 // unless an equally good one is known. It returns the wanted file with the same path, or nil.
-func (m *Matching) noteEarlier(f found) *wantedFile {
-	w := m.byPath[f.path]
-	if w != nil && (!w.earlier.exists() || w.earlier.path != w.path) {
+func (m *Matching) noteEarlier(f Found) *wantedFile {
+	w := m.byPath[f.name().path]
+	if w != nil && (!w.earlier.exists() || w.earlier.name().path != w.path) {
 		w.earlier = f
 	}
 
-	if namesake := m.byBase[f.indexedFile.base]; namesake != nil && !namesake.earlier.exists() {
+	if namesake := m.byBase[f.name().base]; namesake != nil && !namesake.earlier.exists() {
 		namesake.earlier = f
 	}
 	return w
 }
 
 // compare hashes f, and records it as the source for every wanted file with the same content.
-func (m *Matching) compare(ctx context.Context, f found) {
-	sum := f.base.Index.sumOf(ctx, f.base.Data, f.indexedFile)
+func (m *Matching) compare(ctx context.Context, f Found) {
+	if ctx.Err() != nil {
+		return
+	}
+
+	sum := f.base.index.sumOf(f)
 	for _, w := range m.bySum[sum] {
 		if w.Size == f.Size {
 			w.equal = f
@@ -154,7 +187,7 @@ func (m *Matching) compare(ctx context.Context, f found) {
 
 // search compares the candidates that have the size of a file that is still missing. It limits the
 // bytes hashed, to stay cheap compared with the transfer.
-func (m *Matching) search(ctx context.Context, candidates []found) {
+func (m *Matching) search(ctx context.Context, candidates []Found) {
 	allowedBytes := minSearchedBytes + 2*m.missingBytes
 	for _, f := range candidates {
 		if m.countBySize[f.Size] > 0 && f.Size <= allowedBytes {
@@ -197,53 +230,74 @@ func (m *Matching) CutEarlier(ctx context.Context) {
 	for _, w := range m.changedFiles() {
 		grain := chunk.GrainFor(w.Size)
 		if w.earlierChunks = w.earlier.chunks; w.earlierChunks == nil || grain != chunk.GrainFor(w.earlier.Size) {
-			w.earlierChunks, _ = chunk.Cut(ctx, w.earlier.data(), grain) // an unreadable file has no chunks
+			w.earlierChunks, _ = chunk.Cut(ctx, w.earlier.Data(), grain) // an unreadable file has no chunks
 		}
 	}
 }
 
-// Index returns the index of the new blob, as Listing.Index does. It includes the chunk lists that
-// were passed to Plan, so that the next version of a file finds this one already cut.
-func (m *Matching) Index(name string, chunks map[int64][]chunk.Chunk) *Index {
-	x := m.listing.Index(name)
-	for i, w := range m.files {
-		x.files[i].chunks = chunks[w.At]
+// ReadChunks reads the sender's chunk lists for the ranges that Changed returns. After an error,
+// the remaining files have no list, and are downloaded whole.
+func (m *Matching) ReadChunks(from io.Reader) (err error) {
+	r := bufio.NewReader(from)
+	for _, w := range m.changedFiles() {
+		if w.chunks, err = chunk.ReadList(r, w.Size); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addFile extends a plan by a file that begins at the given offset of its blob.
+func (m *Matching) addFile(p chunk.Plan, file int, at int64) chunk.Plan {
+	switch w := &m.files[file]; {
+	case w.equal.exists():
+		return p.Copy(w.equal.base.data, w.equal.Range)
+	case w.chunks != nil:
+		earlier := chunk.Base{Data: w.earlier.Data(), Chunks: w.earlierChunks}
+		return p.Join(chunk.NewPlan(w.chunks, []chunk.Base{earlier}), at)
+	default:
+		return p.Join(chunk.WholePlan(w.Size), at)
+	}
+}
+
+// Plan returns the plan for assembling the blob of a listing, whose files were matched. It also
+// returns that blob's index.
+func (m *Matching) Plan(l *Listing) (p chunk.Plan, _ *Index) {
+	if !l.IsTree() {
+		return m.PlanPack(l.Files, 0)
+	}
+
+	file := 0
+	for i := range l.tree.Entries {
+		e := &l.tree.Entries[i]
+		p = p.Copy(bytes.NewReader(e.Encoded), chunk.Range{Size: int64(len(e.Encoded))})
+		if e.DataBytes > 0 {
+			p = m.addFile(p, file, l.Files[file].At)
+			file++
+		}
+	}
+
+	const endOfTree = "\x00"
+	return p.Copy(strings.NewReader(endOfTree), chunk.Range{Size: 1}), m.index(l.Files, 0)
+}
+
+// PlanPack is like Plan, for a blob that consists only of the matched files from the index first on.
+// files describes them by their offsets in that blob.
+func (m *Matching) PlanPack(files []File, first int) (p chunk.Plan, _ *Index) {
+	for i, f := range files {
+		p = m.addFile(p, first+i, f.At)
+	}
+	return p, m.index(files, first)
+}
+
+// index includes the known chunk lists, so that the next version of a file finds this one already cut.
+func (m *Matching) index(files []File, first int) *Index {
+	x := IndexOf(files)
+	for i, w := range m.files[first:][:len(files)] {
+		x.files[i].chunks = w.chunks
 		if w.equal.exists() {
 			x.files[i].chunks = w.equal.chunks
 		}
 	}
 	return x
-}
-
-func (f found) data() *io.SectionReader { return io.NewSectionReader(f.base.Data, f.At, f.Size) }
-
-// Plan returns the plan for assembling the blob. chunks contains the sender's chunk lists for some
-// or all of the ranges from Changed, keyed by offset.
-func (m *Matching) Plan(chunks map[int64][]chunk.Chunk) (p chunk.Plan) {
-	frame := bytes.NewReader(m.listing.frame)
-	rest := m.listing.walk(func(before chunk.Range, file int) {
-		p = p.Copy(frame, before)
-
-		switch w := &m.files[file]; {
-		case w.equal.exists():
-			p = p.Copy(w.equal.base.Data, w.equal.Range)
-		case chunks[w.At] != nil:
-			earlier := chunk.Base{Data: w.earlier.data(), Chunks: w.earlierChunks}
-			p = p.Join(chunk.NewPlan(chunks[w.At], []chunk.Base{earlier}), w.At)
-		default:
-			p = p.Join(chunk.WholePlan(w.Size), w.At)
-		}
-	})
-	return p.Copy(frame, rest)
-}
-
-// Supersedes reports whether the new blob has a file at every path that b has, so that b is no
-// longer needed as a base.
-func (m *Matching) Supersedes(b *Base) bool {
-	for i := range b.Index.files {
-		if m.byPath[b.Index.files[i].path] == nil {
-			return false
-		}
-	}
-	return true
 }

@@ -22,21 +22,26 @@ func (r *countingReader) ReadAt(p []byte, at int64) (int, error) {
 func TestEarlierVersionIsNotCutAgain(t *testing.T) {
 	version := make([]byte, 1<<20)
 	rand.NewChaCha8([32]byte{}).Read(version)
-	index := NewIndex(section(version), "file", Sum{1})
+	index := NewIndex(section(version), Sum{1})
 
 	for round, wantsCut := range []bool{true, false} {
 		earlier := &countingReader{ReaderAt: bytes.NewReader(version)}
 		version = append([]byte("more"), version...)
 
-		l, _ := Of(t.Context(), section(version), Sum{})
-		sent, _ := chunk.Cut(t.Context(), section(version), chunk.GrainFor(l.Size))
-		chunks := map[int64][]chunk.Chunk{0: sent}
+		l := OfFile(int64(len(version)), Sum{2, byte(round)})
+		sent, _ := chunk.Cut(t.Context(), section(version), chunk.GrainFor(int64(len(version))))
+		l.Files[0].Name = "file"
 
-		m := Match(t.Context(), l, "file", []*Base{{Data: earlier, Index: index}})
+		m := Match(t.Context(), l.Files, []*Base{NewBase(earlier, index, "file")})
 		m.CutEarlier(t.Context())
-		if _, missing := m.Plan(chunks).Missing(); missing > l.Size/10 || (earlier.bytes > 0) != wantsCut {
+		if err := m.ReadChunks(bytes.NewReader(chunk.EncodeList(sent))); err != nil {
+			t.Fatal(err)
+		}
+
+		var plan chunk.Plan
+		plan, index = m.Plan(l)
+		if _, missing := plan.Missing(); missing > int64(len(version))/10 || (earlier.bytes > 0) != wantsCut {
 			t.Errorf("round %d has read %d bytes, and lacks %d", round, earlier.bytes, missing)
 		}
-		index = m.Index("file", chunks)
 	}
 }

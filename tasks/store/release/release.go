@@ -11,6 +11,8 @@ const (
 	Current = 13
 	// Oldest is the oldest release that this one shares a pool with.
 	Oldest = 12
+	// Manifests is the first release whose keepers can store the manifest of a directory.
+	Manifests = 13
 )
 
 // Check returns an error if the agent on the named host, which runs release n, is too old for a

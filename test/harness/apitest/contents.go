@@ -19,7 +19,7 @@ func (s contents) Release(c *tasks.Content) { s.store.Release(c.Blob) }
 func (s contents) Discard(c *tasks.Content) { s.store.Discard(c.Blob) }
 
 // Fetch holds a content that a Run has put into the store.
-func (s contents) Fetch(_ context.Context, _ string, c *tasks.Content) error {
+func (s contents) Fetch(_ context.Context, _ string, c *tasks.Content, _ blob.Wishes) error {
 	defer s.store.Withdraw(c.Blob)
 	return s.store.Hold(c.Blob)
 }

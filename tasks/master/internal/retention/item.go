@@ -44,6 +44,7 @@ type Item struct {
 
 	unasked map[tasks.ID]bool // the tasks whose only output is project.KeptChanges
 
+	Trees     []string    // its input directories that are in the cache, which they leave at a restart
 	Project   *ProjectJob // nil unless its only task has a project
 	Producers []tasks.ID  // the jobs and tasks whose files it has used
 

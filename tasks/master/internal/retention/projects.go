@@ -20,6 +20,7 @@ type Versions interface {
 	NoteVersion(versions.Job)
 	EndUploads(hashes []string)
 	DropSuperseded(versions.Job)
+	EvictWhenUnused(names []string)
 }
 
 // ProjectJob describes a run that has a single task, with a project.

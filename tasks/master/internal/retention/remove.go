@@ -14,6 +14,12 @@ import (
 
 // Forget removes the ended job that e belongs to, even if the job is protected.
 func (s *Store) Forget(e *Item) {
+	for _, run := range s.itemsOfJob(e) {
+		if cache := s.cfg.Versions; cache != nil {
+			cache.EvictWhenUnused(run.Trees)
+		}
+	}
+
 	s.removeReusableOf(s.RunsOf(e.ID))
 	s.removeJobs(map[*Item]tasks.RemovalReason{e: tasks.RemovedOnRequest})
 }

@@ -103,14 +103,6 @@ func pack(t *testing.T, prefix string, modified time.Time) []byte {
 	return packed.Bytes()
 }
 
-func TestFilesOfATreeMatchWhateverTheirNamesAndTimes(t *testing.T) {
-	old := pack(t, "a", time.Unix(1, 0))
-	content := pack(t, "renamed", time.Unix(2e9, 5))
-	if missing := transfer(t, old, content); missing > 200*45 {
-		t.Errorf("%d of %d bytes are missing, want only the 200 heads", missing, len(content))
-	}
-}
-
 // Nodes of all versions must cut at the same places.
 func TestCutIsStable(t *testing.T) {
 	got := fmt.Sprintf("%x", EncodeList(mustCut(t, noise(1, 6000), minGrain)))
@@ -138,9 +130,9 @@ func TestOutlineFindsSimilarContents(t *testing.T) {
 		base []byte
 		want int
 	}{
-		{"same", content, samples},
-		{"longer at both ends", slices.Concat(noise(2, 100<<10), content, noise(3, 100<<10)), samples},
-		{"much longer in the middle", slices.Concat(content[:1<<20], noise(2, 1<<20), content[1<<20:]), samples},
+		{"same", content, Samples},
+		{"longer at both ends", slices.Concat(noise(2, 100<<10), content, noise(3, 100<<10)), Samples},
+		{"much longer in the middle", slices.Concat(content[:1<<20], noise(2, 1<<20), content[1<<20:]), Samples},
 		{"other", noise(2, 2<<20), 0},
 	} {
 		if got := o.Find(section(c.base)).Count(); got != c.want {

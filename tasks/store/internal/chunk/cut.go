@@ -8,8 +8,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/restic/chunker"
-
-	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // These constants are part of the protocol. Nodes with other values would find no common chunks.
@@ -19,12 +17,6 @@ const (
 	// The average size of a chunk is between 2 KiB and 1 MiB.
 	minGrain Grain = 11
 	maxGrain Grain = 20
-	// minTreeGrain is the smallest grain for a packed directory. It turns most small files into a
-	// single chunk, which keeps the list short.
-	minTreeGrain Grain = 14
-	// maxSections is how many entry headers and files of a packed directory get their own chunk
-	// boundaries. The rest is cut like any other data.
-	maxSections = 1 << 20
 )
 
 const (
@@ -54,11 +46,6 @@ func GrainFor(size int64) Grain {
 // Cut returns the chunks of a content. It returns the cause of ctx if that ends first.
 func Cut(ctx context.Context, content *io.SectionReader, grain Grain) ([]Chunk, error) {
 	size := content.Size()
-	ends := filetree.Sections(io.NewSectionReader(content, 0, size), maxSections)
-	if len(ends) > 0 {
-		grain = max(grain, minTreeGrain)
-	}
-
 	c := newCutter(grain)
 	buf := make([]byte, min(readBytes, size))
 
@@ -72,15 +59,6 @@ func Cut(ctx context.Context, content *io.SectionReader, grain Grain) ([]Chunk, 
 			return nil, err
 		}
 
-		// End a chunk at the end of each section in b.
-		for len(ends) > 0 && ends[0] <= at+int64(len(b)) {
-			n := ends[0] - at
-			c.add(b[:n])
-			c.endSection()
-			b = b[n:]
-			at += n
-			ends = ends[1:]
-		}
 		c.add(b)
 		at += int64(len(b))
 
@@ -95,8 +73,7 @@ func Cut(ctx context.Context, content *io.SectionReader, grain Grain) ([]Chunk, 
 
 // cutter splits the data passed to add into chunks, and collects them.
 type cutter struct {
-	fresh   *chunker.BaseChunker // constant; the state at the beginning of a chunk
-	rolling chunker.BaseChunker
+	rolling *chunker.BaseChunker
 	sum     *xxhash.Digest // the current chunk's hash so far
 	size    int64          // the current chunk's size so far
 	chunks  []Chunk
@@ -105,11 +82,11 @@ type cutter struct {
 func newCutter(grain Grain) *cutter {
 	// The rolling hash skips the first half of an average chunk, which halves its cost.
 	average := uint(1) << grain
-	fresh := chunker.NewBase(polynomial,
+	rolling := chunker.NewBase(polynomial,
 		chunker.WithBaseBoundaries(average/2, 8*average),
 		chunker.WithBaseAverageBits(int(grain)-1))
 
-	return &cutter{fresh: fresh, rolling: *fresh, sum: xxhash.New()}
+	return &cutter{rolling: rolling, sum: xxhash.New()}
 }
 
 func (c *cutter) add(b []byte) {
@@ -127,12 +104,6 @@ func (c *cutter) add(b []byte) {
 			c.endChunk()
 		}
 	}
-}
-
-// endSection ends the current chunk at a place that the rolling hash has not chosen.
-func (c *cutter) endSection() {
-	c.endChunk()
-	c.rolling = *c.fresh
 }
 
 func (c *cutter) endChunk() {

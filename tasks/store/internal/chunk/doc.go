@@ -18,9 +18,6 @@
 // chunk size is near the square root of the content's size, which balances the size of the list
 // against the cost of one change.
 //
-// In a packed directory (package tree), a chunk also ends after each entry header and after each
-// file. So a file's chunks don't depend on its name, its time or its neighbours.
-//
 // # Trust
 //
 // A chunk's sum is XXH64, which is fast and short, but easy to forge. The receiver must therefore

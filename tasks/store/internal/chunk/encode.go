@@ -21,6 +21,9 @@ var ErrBad = errors.New("malformed description of chunks")
 // still computing chunks.
 const Padding = "\x00"
 
+// maxRanges bounds the memory for the ranges of a request.
+const maxRanges = 1 << 20
+
 // maxPadding bounds the padding of a list.
 const maxPadding = 1 << 16
 
@@ -55,7 +58,7 @@ func (o *Outline) Encode() []byte {
 
 // ReadOutline reads the rest of an outline, after ReadSize has returned size.
 func ReadOutline(r io.Reader, size int64) (*Outline, error) {
-	var b [1 + samples*sampleBytes]byte
+	var b [1 + Samples*sampleBytes]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return nil, err
 	}
@@ -136,8 +139,8 @@ func ReadRanges(from io.Reader, size int64) (ranges []Range, err error) {
 			return nil, fmt.Errorf("%w: a range has no size", ErrBad)
 		case n == 0 || gap > left || n > left-gap:
 			return nil, fmt.Errorf("%w: a range is empty, or outside the %d bytes of the content", ErrBad, size)
-		case len(ranges) == maxSections:
-			return nil, fmt.Errorf("%w: more than %d ranges", ErrBad, maxSections)
+		case len(ranges) == maxRanges:
+			return nil, fmt.Errorf("%w: more than %d ranges", ErrBad, maxRanges)
 		}
 
 		next := Range{At: end + int64(gap), Size: int64(n)}

@@ -12,7 +12,9 @@ import (
 const MinBytes = 128 << 10
 
 const (
-	samples     = 16 // per outline; the first is the content's beginning, and the last is its end
+	// Samples is how many samples an outline has. The first is the content's beginning, and the last is its end.
+	Samples = 16
+
 	sampleBytes = 64
 	// slackBytes is how far before and after its expected position Find looks for a sample.
 	slackBytes = 32 << 10
@@ -26,13 +28,13 @@ const (
 type Outline struct {
 	Size    int64
 	IsTree  bool
-	samples [samples][sampleBytes]byte
+	samples [Samples][sampleBytes]byte
 }
 
 // NewOutline returns the outline of a content of at least MinBytes.
 func NewOutline(content *io.SectionReader) (*Outline, error) {
-	o := &Outline{Size: content.Size(), IsTree: IsTree(content)}
-	for i := range samples {
+	o := &Outline{Size: content.Size(), IsTree: isTree(content)}
+	for i := range Samples {
 		if n, err := content.ReadAt(o.samples[i][:], o.offset(i)); n < sampleBytes {
 			return nil, err
 		}
@@ -40,18 +42,19 @@ func NewOutline(content *io.SectionReader) (*Outline, error) {
 	return o, nil
 }
 
-// IsTree reports whether a content begins like a packed directory.
-func IsTree(content *io.SectionReader) bool {
-	return len(filetree.Sections(io.NewSectionReader(content, 0, content.Size()), 1)) > 0
+// isTree reports whether a content begins like a packed directory.
+func isTree(content *io.SectionReader) bool {
+	_, _, err := filetree.NewReaderOfSize(io.NewSectionReader(content, 0, content.Size()), 0).Next()
+	return err == nil
 }
 
 // offset returns the place of a sample in the content.
 func (o *Outline) offset(sample int) int64 {
 	last := o.Size - sampleBytes
-	if sample == samples-1 {
+	if sample == Samples-1 {
 		return last
 	}
-	return last / (samples - 1) * int64(sample)
+	return last / (Samples - 1) * int64(sample)
 }
 
 // Found is a set of the samples of an outline.
@@ -59,15 +62,6 @@ type Found uint16
 
 // Count returns the number of samples in the set.
 func (f Found) Count() int { return bits.OnesCount16(uint16(f)) }
-
-// SharesAnEnd reports whether base begins or ends like the content. It is much cheaper than Find.
-func (o *Outline) SharesAnEnd(base *io.SectionReader) bool {
-	var buf [sampleBytes]byte
-	if o.isAt(0, base, 0, buf[:]) {
-		return true
-	}
-	return o.isAt(samples-1, base, base.Size()-sampleBytes, buf[:])
-}
 
 // Find returns the samples that occur in base near their expected positions. It measures positions
 // both from the beginning and from the end, because inserting or removing bytes shifts everything
@@ -82,7 +76,7 @@ func (o *Outline) Find(base *io.SectionReader) (found Found) {
 	}
 
 	buf := make([]byte, window)
-	for i := range samples {
+	for i := range Samples {
 		for _, start := range starts {
 			if o.isAt(i, base, o.offset(i)+start-slackBytes, buf) {
 				found |= 1 << i

@@ -135,7 +135,7 @@ func (f *Fetcher) downloadLocked(in *input) {
 	f.wg.Go(func() {
 		defer stop()
 
-		r, err := f.open(in.context(ctx, &in.content), in.node, &in.content)
+		r, err := f.open(ctx, in.node, &in.content, in.kin)
 		if err == nil {
 			r.Close()
 		}

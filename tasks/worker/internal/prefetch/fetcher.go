@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // maxWaiting limits the number of queued and announced tasks whose inputs are prefetched. Any
@@ -29,10 +30,10 @@ type Cache interface {
 }
 
 // OpenFunc opens the content c, fetching it from node unless it is in the Cache.
-type OpenFunc func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
+type OpenFunc func(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error)
 
-// ContextFunc returns the context for the download of a content.
-type ContextFunc func(context.Context, *tasks.Content) context.Context
+// KinFunc returns the relatives of a content.
+type KinFunc func(*tasks.Content) blob.Kin
 
 // Urgency says how soon the inputs of a task are needed.
 type Urgency int
@@ -72,7 +73,7 @@ const (
 type input struct {
 	node    string        // constant
 	content tasks.Content // constant
-	context ContextFunc   // constant
+	kin     blob.Kin      // constant
 
 	wishes  int // the number of tasks that need it
 	state   state
@@ -114,7 +115,7 @@ func New(cache Cache, open OpenFunc) *Fetcher {
 }
 
 // Want adds a task with its inputs, or raises its urgency. It does not block.
-func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content, contextOf ContextFunc) {
+func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content, kinOf KinFunc) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -127,7 +128,7 @@ func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content, contextOf Con
 	case u != Running && len(f.lines[Queued])+len(f.lines[Announced]) >= maxWaiting:
 		return
 	default:
-		w = &wish{inputs: f.missingLocked(k.Node, contents, contextOf)}
+		w = &wish{inputs: f.missingLocked(k.Node, contents, kinOf)}
 	}
 	if len(w.inputs) == 0 {
 		return
@@ -141,7 +142,7 @@ func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content, contextOf Con
 
 // missingLocked registers and returns an input for each of contents that isn't cached, or is cached
 // only because it was prefetched for another task.
-func (f *Fetcher) missingLocked(node string, contents []tasks.Content, contextOf ContextFunc) (inputs []*input) {
+func (f *Fetcher) missingLocked(node string, contents []tasks.Content, kinOf KinFunc) (inputs []*input) {
 	for _, c := range contents {
 		in := f.inputs[c.Blob]
 		if in == nil && f.cache.Has(c.Blob) {
@@ -149,7 +150,7 @@ func (f *Fetcher) missingLocked(node string, contents []tasks.Content, contextOf
 		}
 
 		if in == nil {
-			in = &input{node: node, content: c, context: contextOf}
+			in = &input{node: node, content: c, kin: kinOf(&c)}
 			f.inputs[c.Blob] = in
 		}
 		in.wishes++
@@ -211,9 +212,9 @@ func (f *Fetcher) leaveLineLocked(w *wish) {
 }
 
 // Open opens an input for a runner.
-func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
+func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error) {
 	if c.Size == tasks.StreamSize {
-		return f.open(ctx, node, c)
+		return f.open(ctx, node, c, kin)
 	}
 
 	stopped := f.claim(c.Blob)
@@ -234,7 +235,7 @@ func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content) (io.R
 		defer f.addOpen(-c.Size)
 	}
 	defer f.passOn(c.Blob)
-	return f.open(ctx, node, c)
+	return f.open(ctx, node, c, kin)
 }
 
 // claim protects an input that a runner needs from being interrupted or removed. If the input is

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 const large = 10 << 20
@@ -63,7 +64,7 @@ func (s *store) change(f func()) {
 	f()
 }
 
-func (s *store) open(ctx context.Context, _ string, c *tasks.Content) (r io.ReadCloser, err error) {
+func (s *store) open(ctx context.Context, _ string, c *tasks.Content, _ blob.Kin) (r io.ReadCloser, err error) {
 	r = io.NopCloser(strings.NewReader(""))
 	if s.Has(c.Blob) {
 		return r, nil
@@ -107,7 +108,7 @@ func keyOf(name string) Key { return Key{Task: tasks.ID{name[0]}} }
 // want adds tasks with one large input each.
 func (r rig) want(u Urgency, names ...string) {
 	for _, name := range names {
-		r.f.Want(keyOf(name), u, []tasks.Content{{Blob: name, Size: large}}, sameContext)
+		r.f.Want(keyOf(name), u, []tasks.Content{{Blob: name, Size: large}}, noKin)
 	}
 	synctest.Wait()
 }
@@ -115,7 +116,7 @@ func (r rig) want(u Urgency, names ...string) {
 // run opens an input as a runner does.
 func (r rig) run(name string, size int64) {
 	r.t.Helper()
-	if _, err := r.f.Open(r.t.Context(), "", &tasks.Content{Blob: name, Size: size}); err != nil {
+	if _, err := r.f.Open(r.t.Context(), "", &tasks.Content{Blob: name, Size: size}, blob.Kin{}); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -189,7 +190,7 @@ func TestSmallInputsShareRoundTrips(t *testing.T) {
 		}
 
 		start := time.Now()
-		r.f.Want(keyOf("a"), Running, small, sameContext)
+		r.f.Want(keyOf("a"), Running, small, noKin)
 		for _, c := range small {
 			r.run(c.Blob, c.Size)
 		}
@@ -256,4 +257,4 @@ func TestRunnerRepeatsFailedDownload(t *testing.T) {
 	})
 }
 
-func sameContext(ctx context.Context, _ *tasks.Content) context.Context { return ctx }
+func noKin(*tasks.Content) blob.Kin { return blob.Kin{} }

@@ -30,6 +30,9 @@ var searched struct {
 	parts map[[2]string]*partSearch // keyed by the part's hash and the name "project-KEY"
 }
 
+// mentions remembers which stable paths occur in the data of files.
+var mentions filetree.Memo[pathUse]
+
 // partSearch is the result of searching one part.
 type partSearch struct {
 	once      sync.Once
@@ -128,7 +131,13 @@ func (s *partSearch) read(from io.Reader, part *tasks.Content, name string) {
 		if e.Mode.IsRegular() && r.DataRanges() == nil {
 			contents = io.NewSectionReader(whole, r.Extent().End-e.Size, e.Size)
 		}
-		s.readEntry(&e, r, contents, name, buffer)
+
+		anywhere, _ := mentions.Of(r, name, func() (pathUse, error) {
+			found := numbersIn(io.MultiReader(strings.NewReader(e.Target), r), name, buffer[:searchBytes])
+			_, err := io.Copy(io.Discard, r) // fails if the search has stopped at an error
+			return found, err
+		})
+		s.addEntry(&e, anywhere, contents, name, buffer)
 	}
 }
 
@@ -140,13 +149,13 @@ func (s *partSearch) readLoose(from io.Reader, in *tasks.Input, name string) {
 	}
 
 	e := &filetree.Entry{Name: in.Name, Mode: fs.FileMode(in.Mode), Size: in.Len()}
-	s.readEntry(e, from, contents, name, make([]byte, pathuse.MaxTextBytes))
+	buffer := make([]byte, pathuse.MaxTextBytes)
+	s.addEntry(e, numbersIn(from, name, buffer[:searchBytes]), contents, name, buffer)
 }
 
-// readEntry searches one file or link, whose data r supplies. contents has the same data, or is nil
-// if it can only be read in order.
-func (s *partSearch) readEntry(e *filetree.Entry, r io.Reader, contents io.ReaderAt, name string, buffer []byte) {
-	anywhere := numbersIn(io.MultiReader(strings.NewReader(e.Target), r), name, buffer[:searchBytes])
+// addEntry looks closer at a file or link if any stable path occurs anywhere in it. contents has its
+// data, or is nil if that can only be read in order.
+func (s *partSearch) addEntry(e *filetree.Entry, anywhere pathUse, contents io.ReaderAt, name string, buffer []byte) {
 	s.mentioned = lowerNumber(s.mentioned, anywhere.usual)
 	if anywhere == (pathUse{}) || project.RepositoryOf(e.Name) != "" {
 		return

@@ -36,7 +36,7 @@ func (l *meteredLink) fetchIn(t *testing.T, to *Store, k Kin, b []byte) (path st
 	hash := mustPut(t, l.from, b)
 	l.reset()
 
-	h, err := to.Fetch(WithKin(t.Context(), k), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(b)), nil)
+	h, err := to.Fetch(t.Context(), requestIn(k, &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(b))))
 	if err != nil {
 		t.Fatalf("Fetch = %v", err)
 	}
@@ -52,10 +52,10 @@ func TestFamilyOutlastsARestart(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *meteredLink) {
 		dir := t.TempDir() + "/blobs"
 		s := openWithChunks(t, dir)
-		l.fetchIn(t, s, Kin{Family: "a"}, packedDir("old"))
+		l.fetchIn(t, s, Kin{OnAnyLink: true, Family: "a"}, packedDir("old"))
 		s.Close()
 
-		l.fetchIn(t, openWithChunks(t, dir), Kin{Family: "a"}, packedDir("new"))
+		l.fetchIn(t, openWithChunks(t, dir), Kin{OnAnyLink: true, Family: "a"}, packedDir("new"))
 		l.wantRequests(t, listingPath)
 		l.wantBytes(t, 0, 100*listedFiles)
 	})
@@ -79,7 +79,7 @@ func TestTreeTravelsWholeWithoutUsableRelatives(t *testing.T) {
 				s := mustOpen(t, t.TempDir()+"/blobs")
 				s.families = loadFamilies(s.dir + familiesFile)
 
-				k := Kin{Family: "a"}
+				k := Kin{OnAnyLink: true, Family: "a"}
 				earlier := l.fetchIn(t, s, k, packedDir("old"))
 				prepare(l, &k, earlier)
 
@@ -88,19 +88,6 @@ func TestTreeTravelsWholeWithoutUsableRelatives(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestFirstVersionOfAProjectNeedsNoListing(t *testing.T) {
-	inBubble(t, func(t *testing.T, l *meteredLink) {
-		s := mustOpen(t, t.TempDir()+"/blobs")
-		s.families = loadFamilies(s.dir + familiesFile)
-
-		first, second := packedDir("a"), packedDir("b")
-		k := Kin{Family: "a", Siblings: []string{mustPut(t, l.from, first), mustPut(t, l.from, second)}}
-		l.fetchIn(t, s, k, first)
-		l.fetchIn(t, s, k, second)
-		l.wantRequests(t)
-	})
 }
 
 func TestLargeFileIsListedOnlyIfItsSamplesMatch(t *testing.T) {
@@ -114,7 +101,7 @@ func TestLargeFileIsListedOnlyIfItsSamplesMatch(t *testing.T) {
 		next []byte
 		want []string
 	}{
-		"edited":    {edited(randomFile(1), "more"), []string{outlinePath, listingPath, fileChunksPath, rangesPath}},
+		"edited":    {edited(randomFile(1), "more"), []string{outlinePath, fileChunksPath, rangesPath}},
 		"unrelated": {randomFile(2), []string{outlinePath}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +110,7 @@ func TestLargeFileIsListedOnlyIfItsSamplesMatch(t *testing.T) {
 				s := mustOpen(t, t.TempDir()+"/blobs")
 				s.families = loadFamilies(s.dir + familiesFile)
 
-				k := Kin{Family: "a", Name: "model"}
+				k := Kin{OnAnyLink: true, Family: "a", Name: "model"}
 				l.fetchIn(t, s, k, randomFile(1))
 				l.fetchIn(t, s, k, c.next)
 				l.wantRequests(t, c.want...)

@@ -8,22 +8,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/agent/files/inplace"
-	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
-	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // withLargeResults runs a test in a project whose last job has made the large files a and d/b.
 func withLargeResults(t *testing.T, test func(*testing.T, *projectPool)) {
-	if !fsutil.KeepsChangeTimes(t.TempDir()) {
-		t.Skip("no hashes are remembered on this file system; set TMPDIR to a directory on a disk")
-	}
-
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,src,1")
 		p.job("write,src,2 mkdir,d large,a,a large,d/b,b")
@@ -41,18 +34,6 @@ func (p *projectPool) job(steps string) (said string) {
 // large describes the contents that the step of that name writes, as filesBelow does.
 func large(value string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Repeat(value, 1<<20))))
-}
-
-func (p *projectPool) wantLoose(want ...string) {
-	p.t.Helper()
-
-	var got []string
-	for _, in := range project.LooseFiles(p.lastTask.Load().Inputs) {
-		got = append(got, in.Name)
-	}
-	if slices.Sort(got); !slices.Equal(got, want) {
-		p.t.Errorf("the task's loose files are %q, want %q", got, want)
-	}
 }
 
 func (p *projectPool) wantListed(said, want string) {
@@ -75,32 +56,27 @@ func TestLargeResultsReturnAsTheyCame(t *testing.T) {
 		defer p.edit("chmod,d,755")
 
 		p.wantListed(p.job("list"), filesBelow(p.top))
-		p.wantLoose("a", "d/b")
 
 		p.edit("append,a,edited")
 		p.wantListed(p.job("list"), filesBelow(p.top))
-		p.wantLoose("d/b")
 
 		p.wantListed(p.run(0, "submit -project -on n3 edit list"), filesBelow(p.top))
-		p.wantLoose("d/b")
 
 		p.wantListed(p.run(0, "map -project -on n2 edit ::: list"), filesBelow(p.top))
-		p.wantLoose()
 	})
 }
 
-func TestChangesToLooseFilesAreApplied(t *testing.T) {
+func TestChangesToLargeResultsAreApplied(t *testing.T) {
 	withLargeResults(t, func(t *testing.T, p *projectPool) {
 		p.job("large,a,2 mv,d,e")
 		p.wantFiles("a=" + large("2") + " e/b=" + large("b") + " src=2")
 
 		p.job("rm,a chmod,e/b,600")
-		p.wantLoose("a", "e/b")
 		p.wantFiles("e/b(600)=" + large("b") + " src=2")
 	})
 }
 
-func TestLooseFileThatChangedLocallyIsAConflict(t *testing.T) {
+func TestLargeResultThatChangedLocallyIsAConflict(t *testing.T) {
 	for edit, want := range map[string]string{
 		"large,a,u": "a=" + large("u") + " ",
 		"rm,a":      "",
@@ -132,7 +108,6 @@ func TestRewrittenResultOnlyGetsItsNewTime(t *testing.T) {
 		}
 
 		p.job("list")
-		p.wantLoose("a", "d/b")
 	})
 }
 
@@ -144,7 +119,7 @@ func TestRewrittenResultKeepsALocalEdit(t *testing.T) {
 	})
 }
 
-func TestHardLinkedResultsBecomeLooseFiles(t *testing.T) {
+func TestHardLinkedResultsAreSentAgain(t *testing.T) {
 	withLargeResults(t, func(t *testing.T, p *projectPool) {
 		p.job("large,a,2 hardlink,z,a hardlink,d/c,d/b")
 		p.wantFiles("a=" + large("2") + " d/b=" + large("b") + " d/c=" + large("b") + " src=2 z=" + large("2"))
@@ -153,7 +128,6 @@ func TestHardLinkedResultsBecomeLooseFiles(t *testing.T) {
 		}
 
 		p.wantListed(p.job("list"), filesBelow(p.top))
-		p.wantLoose("a", "d/b", "d/c", "z")
 	})
 }
 
@@ -173,18 +147,17 @@ func TestFetchSelectsTheSecondNameOfALargeResult(t *testing.T) {
 	})
 }
 
-func TestRetryReplacesLooseFiles(t *testing.T) {
+func TestRetryReplacesLargeResults(t *testing.T) {
 	withLargeResults(t, func(t *testing.T, p *projectPool) {
 		p.edit("")
 		p.run(1, "submit -project -on n2 edit list append,missing,1")
-		p.wantLoose("a", "d/b")
 
 		p.edit("write,a,small rm,d write,missing,0")
 		p.wantListed(p.run(0, "retry -project -wait last"), "a=small missing=0 src=2")
 	})
 }
 
-func TestLooseFilesAreUploadedIfNoHostHasThem(t *testing.T) {
+func TestLargeResultsAreUploadedIfNoHostHasThem(t *testing.T) {
 	withLargeResults(t, func(t *testing.T, p *projectPool) {
 		blobs, _ := filepath.Glob(filepath.Join(p.dir, "*", "blobs", "*"))
 		if len(blobs) == 0 {
@@ -195,6 +168,5 @@ func TestLooseFilesAreUploadedIfNoHostHasThem(t *testing.T) {
 		}
 
 		p.wantListed(p.job("list"), filesBelow(p.top))
-		p.wantLoose("a", "d/b")
 	})
 }
