@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -131,7 +130,7 @@ func (o *output) snapshot() (sp *spool, spooledBytes int64, pieces []piece, isWh
 	o.mu.Lock()
 	isWhole = o.keepsAll
 	sp = o.spool
-	pieces = slices.Clone(o.kept)
+	pieces = o.shareKeptLocked()
 	o.mu.Unlock()
 
 	if sp != nil {

@@ -51,6 +51,7 @@ type output struct {
 	spool     *spool     // nil if there is no output before keptFrom, or it is gone
 	loaded    []piece    // the block of the spool that is being sent
 	kept      []piece    // the output that is in memory, in order
+	buffer    []byte     // the memory of kept once there is a spool; nil if a reader may still use it
 	overflow  *overflow  // empty while there is a link; nil unless the attempt is detached
 	keepsAll  bool       // output is kept even after it is acknowledged
 	replaying bool       // send is working through a backlog on a new link, as the window allows
@@ -122,7 +123,7 @@ func (o *output) record(rec *outcomeRecord) {
 	o.mu.Lock()
 	o.keepOverflowLocked()
 	rec.From = o.keptFrom
-	rec.Output = slices.Clone(o.kept)
+	rec.Output = o.shareKeptLocked()
 	sp := o.spool
 	o.mu.Unlock()
 
@@ -189,6 +190,28 @@ func (o *output) keepLocked(p piece) {
 	p.offset = o.written
 	o.kept = append(o.kept, p)
 	o.written = p.end()
+}
+
+// keepCopyLocked adds a copy of b to o.kept. Output that goes to a spool passes through one buffer,
+// which spill empties, so that it causes no garbage.
+func (o *output) keepCopyLocked(s wire.Stream, b []byte) {
+	if o.spool == nil || !o.keepsAll {
+		o.keepLocked(piece{Stream: s, B: bytes.Clone(b)})
+		return
+	}
+
+	if o.buffer == nil {
+		o.buffer = make([]byte, 0, wire.Window)
+	}
+	at := len(o.buffer)
+	o.buffer = append(o.buffer, b...)
+	o.keepLocked(piece{Stream: s, B: o.buffer[at:]})
+}
+
+// shareKeptLocked returns the pieces in o.kept, and makes sure that they are never overwritten.
+func (o *output) shareKeptLocked() []piece {
+	o.buffer = nil
+	return slices.Clone(o.kept)
 }
 
 // keepOverflowLocked moves the overflow into o.kept, so that it gets sent. That exceeds the window,
@@ -259,12 +282,12 @@ func (o *output) put(s wire.Stream, p []byte) int {
 	switch {
 	case n == 0:
 	case o.mayRunAheadLocked():
-		o.keepLocked(piece{Stream: s, B: bytes.Clone(p[:n])})
+		o.keepCopyLocked(s, p[:n])
 	case overflows:
 		o.overflow.add(s, o.byStream[s], p[:n])
 	default:
 		n = min(n, int(o.window-(o.written-o.taken)))
-		o.keepLocked(piece{Stream: s, B: bytes.Clone(p[:n])})
+		o.keepCopyLocked(s, p[:n])
 	}
 
 	o.byStream[s] += int64(n)

@@ -41,6 +41,10 @@ func (o *output) spill() {
 		o.acknowledgeLocked(o.taken)
 	default:
 		o.dropKeptLocked(o.written)
+		o.buffer = o.buffer[:0]
+		if o.blocked { // the link hasn't copied a piece of the buffer yet
+			o.buffer = nil
+		}
 	}
 }
 
@@ -105,6 +109,7 @@ func (o *output) removeSpoolLocked() {
 	o.spool.remove()
 	o.spool = nil
 	o.loaded = nil
+	o.buffer = nil
 	o.keepsAll = false
 }
 

@@ -18,6 +18,9 @@ var (
 
 const ampleSpoolBytes = 2 << 30
 
+// blockBuffers are the buffers for blocks that are being written.
+var blockBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // spool is a file with the output of an attempt from offset 0 on, in blocks (output_spoolblock.go). The first block creates the
 // file. It is open only during a call, because thousands of outcomes may wait for a master.
 type spool struct {
@@ -43,14 +46,19 @@ func (sp *spool) path() string { return filepath.Join(sp.dir.path, sp.name) }
 
 // append adds a block. After an error the earlier blocks stay readable, and the caller must add no more.
 func (sp *spool) append(pieces []piece) error {
+	buffer := blockBuffers.Get().(*[]byte)
+	defer blockBuffers.Put(buffer)
+
 	// The master compresses the output anyway, so compress here only if disk space may run out.
-	encode := encodePlainBlock
+	var block []byte
 	hasAmpleRoom := sp.dir.hasRoom(ampleSpoolBytes)
-	if !hasAmpleRoom {
-		encode = encodeBlock
+	if hasAmpleRoom {
+		block = encodePlainBlock(*buffer, pieces)
+		*buffer = block
+	} else {
+		block = encodeBlock(pieces)
 	}
 
-	block := encode(pieces)
 	size := int64(len(block))
 	hasRoom := hasAmpleRoom || sp.dir.hasRoom(size)
 

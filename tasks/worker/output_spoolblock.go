@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/s2"
 
@@ -36,12 +37,12 @@ func encodeBlock(pieces []piece) []byte {
 }
 
 // encodePlainBlock returns an uncompressed block for consecutive pieces. Its body is a single S2
-// literal, so it is decoded like any other block.
-func encodePlainBlock(pieces []piece) []byte {
+// literal, so it is decoded like any other block. It overwrites buffer, if that is large enough.
+func encodePlainBlock(buffer []byte, pieces []piece) []byte {
 	const literalWith3ByteLength = 62 << 2
 
 	size := plainBytesOf(pieces)
-	block := make([]byte, blockHeaderBytes, blockHeaderBytes+binary.MaxVarintLen32+4+size)
+	block := slices.Grow(buffer[:0], blockHeaderBytes+binary.MaxVarintLen32+4+size)[:blockHeaderBytes]
 	block = binary.AppendUvarint(block, uint64(size))
 	block = binary.LittleEndian.AppendUint32(block, uint32(size-1)<<8|literalWith3ByteLength)
 	return withHeader(appendPieces(block, pieces), pieces)
