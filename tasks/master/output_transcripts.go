@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
@@ -22,7 +23,7 @@ import (
 
 // outputContents is a Contents that can store transcripts.
 type outputContents interface {
-	// Keep stores the bytes as a blob, and holds it.
+	// Keep stores the bytes as a blob, and holds it. The caller may then overwrite the bytes.
 	Keep(context.Context, []byte) (tasks.Content, error)
 	FreeBytes() int64
 }
@@ -102,6 +103,9 @@ func (a *attempt) storeSegments() {
 	m.wg.Go(func() { a.writeTranscript(x) })
 }
 
+// segmentBuffers are the buffers for compressed segments.
+var segmentBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // writeTranscript is the goroutine that stores segments.
 func (a *attempt) writeTranscript(x *transcript) {
 	m := a.t.run.m
@@ -113,7 +117,10 @@ func (a *attempt) writeTranscript(x *transcript) {
 		compress := a.t.run.compressorLocked()
 
 		m.mu.Unlock()
-		c, err := m.storeSegment(x, compress(frames))
+		buffer := segmentBuffers.Get().(*[]byte)
+		*buffer = compress(*buffer, frames)
+		c, err := m.storeSegment(x, *buffer)
+		segmentBuffers.Put(buffer)
 		m.mu.Lock()
 
 		m.addSegmentLocked(x, c, err)
@@ -130,7 +137,7 @@ func (a *attempt) writeTranscript(x *transcript) {
 // compressorLocked chooses the compression for the transcripts of r. Output that a client prints at
 // once is seldom read again, so it gets fast compression, unless it may be reused, the journal is
 // replicated or space is tight. All other output gets strong compression.
-func (r *Run) compressorLocked() func([]byte) []byte {
+func (r *Run) compressorLocked() func(buffer, frames []byte) []byte {
 	_, isReplicated := r.m.cfg.Journal.(replicatedJournal)
 	isRoomTight := r.m.transcripts.bytes > r.m.retention.Limits().Bytes/8
 

@@ -37,7 +37,7 @@ func (d *outputDisk) Keep(_ context.Context, b []byte) (tasks.Content, error) {
 
 	d.count++
 	name := fmt.Sprintf("%064d", d.count)
-	d.blobs[name] = b
+	d.blobs[name] = bytes.Clone(b)
 	return tasks.Content{Blob: name, Size: int64(len(b))}, nil
 }
 

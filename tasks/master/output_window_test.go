@@ -94,7 +94,8 @@ func TestStoppedReaderBlocksTaskAfterWindow(t *testing.T) {
 		rate         int
 		least, most  int64 // of the unread bytes
 	}{
-		"near link":        {delay: 200 * time.Microsecond, rate: 10 * laptopRate, most: wire.Window},
+		"near link":        {delay: 200 * time.Microsecond, rate: 10 * laptopRate, least: 2 * wire.Window, most: 1 << 20},
+		"narrow near link": {delay: 200 * time.Microsecond, rate: laptopRate, most: wire.Window},
 		"narrow long link": {delay: 20 * time.Millisecond, rate: laptopRate / 10, most: wire.Window},
 		"slow reader":      {delay: 20 * time.Millisecond, rate: laptopRate, pause: 30 * time.Millisecond, most: wire.Window},
 		"long link":        {delay: 20 * time.Millisecond, rate: laptopRate, least: 2 * wire.Window, most: 2 << 20},

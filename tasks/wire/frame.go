@@ -200,11 +200,10 @@ type frameType uint8
 //
 // Flow control and spools:
 //   - An attempt's window is 256 KiB on each new link. When the master's readers have consumed a
-//     whole window within two round trips, it sends "widen" with twice the size. It repeats the
-//     last size after "reattach". A window is at most 4 MiB, and all windows of a master or of a
-//     worker grow by at most 32 MiB in total. A worker may use less than the full size, so a master
-//     sends "window" at the latest when it has
-//     consumed 192 KiB.
+//     whole window within two round trips, it sends "widen" with twice the size. Up to 1 MiB, 10 ms
+//     are fast enough too. It repeats the last size after "reattach". A window is at most 4 MiB, and
+//     all windows of a master or of a worker grow by at most 32 MiB in total. A worker may use less
+//     than the full size, so a master sends "window" at the latest when it has consumed 192 KiB.
 //   - For a durable attempt without a terminal, a worker keeps all output in a spool until the
 //     "ack". It resumes at the offset that "reattach" gives, even if that is 0, and within the
 //     window. The result follows the last byte, unless "cancel" kills the attempt or declares it

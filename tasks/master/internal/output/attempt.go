@@ -9,6 +9,9 @@
 package output
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -28,12 +31,16 @@ type Attempt struct {
 	Read     uint64        // bytes that all followers have read
 	Credited uint64        // bytes that no longer count against the worker's window
 	chunks   []Chunk       // the output from offset Read onwards
+	spare    []byte        // empty; its capacity is the unused memory behind the last chunk
 	unstored uint64        // the offset just after the last bytes that weren't stored in chunks
 	gaps     [3]int64      // by wire.Stream: bytes that the worker dropped after the last ones received
 
 	bookmark    []Chunk // the backlog when Bookmark was called
 	bookmarkEnd uint64  // the offset when Bookmark was called
 }
+
+// chunkBufferBytes is the size of the buffers in which addChunk joins output.
+const chunkBufferBytes = 256 << 10
 
 // Chunk is a part of a stream.
 type Chunk struct {
@@ -91,13 +98,40 @@ func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
 		o.Transcript.add(s, o.gaps[s], b)
 	}
 	if followed {
-		o.chunks = append(o.chunks, Chunk{Offset: o.Received, Stream: s, Data: append([]byte(nil), b...), Cut: o.gaps[s]})
+		o.addChunk(Chunk{Offset: o.Received, Stream: s, Data: b, Cut: o.gaps[s]})
 	}
 	o.gaps[s] = 0
 	o.Received += uint64(len(b))
 	if !followed {
 		o.unstored = o.Received
 	}
+}
+
+// addChunk keeps a copy of c for the followers. If the window has grown, there is much output. It
+// is then copied to a larger buffer, in which it can join the last chunk, so that followers need
+// fewer events to read it.
+func (o *Attempt) addChunk(c Chunk) {
+	if o.Window.Growth() == 0 {
+		c.Data = bytes.Clone(c.Data)
+		o.chunks = append(o.chunks, c)
+		return
+	}
+
+	isAdjacent := len(c.Data) <= cap(o.spare) && len(o.chunks) > 0
+	if len(c.Data) > cap(o.spare) {
+		o.spare = make([]byte, 0, chunkBufferBytes)
+	}
+	c.Data = append(o.spare, c.Data...)
+	o.spare = c.Data[len(c.Data):]
+
+	if isAdjacent {
+		last := &o.chunks[len(o.chunks)-1]
+		if last.Stream == c.Stream && c.Cut == 0 && last.End() == c.Offset {
+			last.Data = last.Data[:len(last.Data)+len(c.Data)]
+			return
+		}
+	}
+	o.chunks = append(o.chunks, c)
 }
 
 // Bookmark saves the current backlog and offset for Rewind. Call it when followers switch to
@@ -153,6 +187,7 @@ func (o *Attempt) After(offset uint64) Chunk {
 				c.Offset = offset
 				c.Cut = 0
 			}
+			c.Data = slices.Clip(c.Data) // later output may lie behind it
 			return c
 		}
 	}
@@ -177,6 +212,7 @@ func (o *Attempt) Finish(r *tasks.Result) {
 	o.result = r
 	o.streams = [3]headTail{}
 	o.order = order{}
+	o.spare = nil
 }
 
 // Unload drops the reference to the result, whose output is now only on disk.

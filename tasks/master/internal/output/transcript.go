@@ -20,6 +20,8 @@ import (
 // The transcript is split into segments at frame boundaries. A stored segment is either compressed
 // with Zstandard, or consists of quickMark, the CRC-32 of the frames, and an S2 block.
 const (
+	maxFrameHeadBytes = 1 + 2*binary.MaxVarintLen64
+
 	// segmentBytes is the size at which a segment is considered full.
 	segmentBytes = 2 << 20
 
@@ -55,8 +57,13 @@ func StoredTranscript(segments []tasks.Content, isCut, hasGaps bool) *Transcript
 }
 
 func (t *Transcript) add(s wire.Stream, cut int64, b []byte) {
-	if t.last == nil && t.full > 0 { // preallocate, because growing would copy each byte four times
-		t.last = make([]byte, 0, segmentBytes+wire.Window/4)
+	// Grow in large steps, because append would copy each byte four times.
+	const maxBytes = segmentBytes + wire.Window/4
+	if size := len(t.last) + maxFrameHeadBytes + len(b); size > cap(t.last) {
+		if t.full > 0 {
+			size = maxBytes
+		}
+		t.last = append(make([]byte, 0, min(2*size, maxBytes)), t.last...)
 	}
 
 	t.last = append(t.last, byte(s))
@@ -138,15 +145,15 @@ var encoders = sync.Pool{New: func() any {
 	return e
 }}
 
-// Compress returns a segment in its stored form.
-func Compress(frames []byte) []byte {
+// Compress returns a segment in its stored form. It overwrites buffer, if that is large enough.
+func Compress(buffer, frames []byte) []byte {
 	e := encoders.Get().(*zstd.Encoder)
 	defer encoders.Put(e)
 
 	// Avoid EncodeAll: it uses a channel, which a pooled encoder must not carry between tests that
 	// run in simulated time.
-	var stored bytes.Buffer
-	e.Reset(&stored)
+	stored := bytes.NewBuffer(buffer[:0])
+	e.Reset(stored)
 	e.Write(frames) // a buffer accepts all writes
 	e.Close()
 	return stored.Bytes()
@@ -156,10 +163,11 @@ const quickMark = "S2\x00\x00"
 
 // CompressQuickly returns a segment in its stored form, like Compress. It takes an eighth of the
 // time, but the result is larger.
-func CompressQuickly(frames []byte) []byte {
+func CompressQuickly(buffer, frames []byte) []byte {
 	const headBytes = len(quickMark) + crc32.Size
 
-	stored := make([]byte, headBytes+s2.MaxEncodedLen(len(frames)))
+	size := headBytes + s2.MaxEncodedLen(len(frames))
+	stored := slices.Grow(buffer[:0], size)[:size]
 	binary.BigEndian.AppendUint32(append(stored[:0], quickMark...), crc32.ChecksumIEEE(frames))
 	//lint:ignore SA1019 S2 is the stored format
 	return stored[:headBytes+len(s2.Encode(stored[headBytes:], frames))]
