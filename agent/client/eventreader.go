@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 )
 
-// eventBufferBytes is enough for an event with 32 KiB of output, which is the most that a worker sends at once.
+// eventBufferBytes is enough for most events. Large raw output bypasses the buffer.
 const eventBufferBytes = 48 << 10
 
 // eventReader reads the events of a stream, one from each line.

@@ -19,6 +19,13 @@ import (
 // noBeat is a value for eventStream.beat that is so long that no empty lines are ever written.
 const noBeat = 100 * 365 * 24 * time.Hour
 
+// An event with floodBytes of output shows that a task is printing as fast as it can. If the stream
+// then runs out of events, it waits for floodPause, so that the next event is a large one.
+const (
+	floodBytes = 32 << 10
+	floodPause = time.Millisecond
+)
+
 // eventStream writes StreamEvents to a client, one per line. It buffers all the events that are
 // available, and flushes before it waits for more.
 type eventStream struct {
@@ -50,6 +57,10 @@ func (s *eventStream) begin() error {
 }
 
 func (s *eventStream) write(ev api.StreamEvent) error {
+	if len(ev.DataBase64) >= floodBytes {
+		s.pause = max(s.pause, floodPause)
+	}
+
 	if s.isRaw && len(ev.DataBase64) > 0 {
 		fmt.Fprintf(s.out, "%c%d\n", api.RawMark, len(ev.DataBase64)) // Encode returns the error
 		s.out.Write(ev.DataBase64)
