@@ -93,6 +93,8 @@ type Job struct {
 	onlyChangesLeft bool // the agent has sent tasks.ProgressChanges
 	reuse           reuseCount
 	programs        programWatch
+	outputBytes     int64
+	ballast         []byte // see tuneHeap
 }
 
 // Ending describes a finished task: its result event, its label, and what Job.Files returned.
@@ -254,6 +256,7 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 		return
 	}
 	j.countGap(e)
+	j.tuneHeap(e)
 	j.Out.noteEarlierRound(e)
 
 	end := Ending{StreamEvent: e}
@@ -306,6 +309,18 @@ func (j *Job) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []strin
 	j.Mu.Unlock()
 	defer j.Mu.Lock()
 	return j.Files(ctx, e)
+}
+
+// tuneHeap makes the garbage collector run less often once the job has printed a lot. Every event
+// is garbage, and with a command's small heap there would be a collection for each 2 MiB of output.
+// The ballast counts as live heap, and so allows as much more garbage.
+func (j *Job) tuneHeap(e *api.StreamEvent) {
+	const ballastBytes = 16 << 20
+
+	j.outputBytes += int64(len(e.DataBase64))
+	if j.ballast == nil && j.outputBytes > ballastBytes {
+		j.ballast = make([]byte, ballastBytes)
+	}
 }
 
 // countGap increments Gaps when a task ends, if part of its last attempt's output is missing.

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -252,7 +253,7 @@ func (p *repeatFilter) withdraw(label string, stream *printedStream, like *api.S
 // print gives output to the inner printer.
 func (p *repeatFilter) print(label string, stream *printedStream, e *api.StreamEvent) {
 	stream.printed.add(e.DataBase64)
-	stream.hasLine = stream.hasLine || slices.Contains(e.DataBase64, '\n')
+	stream.hasLine = stream.hasLine || bytes.IndexByte(e.DataBase64, '\n') >= 0
 	p.inner.Event(label, e)
 }
 
