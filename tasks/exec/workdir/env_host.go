@@ -28,6 +28,10 @@ func (c *Config) HostEnv() (env []string) {
 
 // withHostEnv lays HostEnv over the defaults in env. It omits the variables that the task or its resources set.
 func (c *Config) withHostEnv(env []string, a *tasks.Attempt) []string {
+	if len(c.Env) == 0 { // sorting allocates even then
+		return env
+	}
+
 	for _, entry := range c.HostEnv() {
 		name, _, _ := strings.Cut(entry, "=")
 		if HasVariable(a.Task.Env, name) || HasVariable(a.Env, name) {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -56,14 +56,17 @@ type Dir struct {
 // it, so that Give can give a directory in it to another user.
 func Create(root string, a *tasks.Attempt) (*Dir, error) { return create(root, a, nil) }
 
+// noConfig is the Config of a new Dir. Nobody changes it.
+var noConfig Config
+
 func create(root string, a *tasks.Attempt, l *layout) (*Dir, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return nil, internal("work directory", err)
 	}
 
-	path := filepath.Join(root, fmt.Sprintf("%s-%d", a.ID, a.N))
-	d := &Dir{path: path, base: path, cfg: &Config{}, layout: l}
+	path := filepath.Join(root, a.ID.String()+"-"+strconv.Itoa(int(a.N)))
+	d := &Dir{path: path, base: path, cfg: &noConfig, layout: l}
 	err = d.make()
 
 	if errors.Is(err, fs.ErrNotExist) {
