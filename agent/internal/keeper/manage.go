@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // CheckCount returns an error unless a pool may have n keepers.
@@ -134,7 +133,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		}
 
 		if !hasNode(own.Wanted, h.Node) {
-			if err := release.Check(h.Name, st.Release); err != nil {
+			if err := k.checkRelease(h.Name, st.Release); err != nil {
 				return err
 			}
 		}

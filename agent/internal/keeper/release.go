@@ -1,10 +1,22 @@
 package keeper
 
 import (
+	"fmt"
 	"maps"
+	"slices"
 
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/release"
 )
+
+// checkRelease returns an error if a host's release is too old for it to become a keeper.
+func (k *Keeper) checkRelease(name string, number release.Number) error {
+	r := k.replica.Load()
+	if r != nil && number < release.Manifests && slices.ContainsFunc(r.files.store.Hashes(), filetree.IsManifestName) {
+		return fmt.Errorf("%s can't become a keeper: its release can't store the jobs' directories; hint: upgrade scagent on that host", name)
+	}
+	return release.Check(name, number)
+}
 
 // noteReleases replicates the releases of the keepers, so that later leaders know those of keepers that are off.
 func (t *Term) noteReleases(v *view) error {

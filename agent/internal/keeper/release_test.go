@@ -1,11 +1,13 @@
 package keeper
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
@@ -29,6 +31,21 @@ func TestHostThatIsTooOldCannotBecomeKeeper(t *testing.T) {
 		c.hosts[2].restartWith(release.Oldest)
 		if err := c.set(c.hosts...); err != nil {
 			t.Errorf("Set with the previous release: %v", err)
+		}
+	})
+}
+
+func TestOldHostCannotJoinKeepersThatStoreManifests(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.keep(c.hosts[0])
+		c.hosts[2].restartWith(release.Manifests - 1)
+
+		_, term := c.leader()
+		tree, _, err := term.Blobs().PutManifest(t.Context(), filetree.NewManifestWriter().Encode())
+		c.must(errors.Join(err, term.Blobs().Hold(tree)))
+
+		if err := c.set(c.hosts...); !strings.Contains(fmt.Sprint(err), "k3 can't become a keeper: its release") {
+			t.Errorf("Set = %v, want an error that names k3", err)
 		}
 	})
 }
