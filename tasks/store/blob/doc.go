@@ -7,7 +7,7 @@
 // that file with Download, which computes the hash.
 //
 // A large directory is stored as several blobs: a manifest, and the members that contain the data of
-// its files (filetree.Manifest). Tasks refer to it by one name, that of its tree. Open and FetchTree
+// its files (filetree.Manifest). Tasks refer to it by the name of its tree. Open and FetchTree
 // read it, and Hold, Release, Sync and the like apply to all its blobs (tree.go). Two versions of a
 // directory share their unchanged members.
 //

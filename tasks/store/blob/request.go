@@ -89,7 +89,7 @@ func (r *Request) host() (string, error) {
 // blob doesn't enter the cache, and is always compared with its hash, if it has one.
 //
 // Errors are ErrNotFound, ErrCorrupt (the data has the wrong hash or size), ErrFull, ErrTooLarge,
-// ErrClosed, those of Route.Refusal, the cause of ctx, and the error of the last connection.
+// ErrClosed, Route.Refusal's errors, the cause of ctx, and the error of the last connection.
 // Download does not follow redirects.
 func (s *Store) Download(ctx context.Context, r Request) (name string, err error) {
 	host, err := r.host()
@@ -139,7 +139,7 @@ func (s *Store) holdStored(ctx context.Context, hash string, isPut bool) bool {
 }
 
 // Fetch opens a blob. If the store lacks it or its file is damaged, Fetch downloads it into the
-// cache. Concurrent calls for the same blob share a download. The errors are those of Download. For
+// cache. Concurrent calls for the same blob share a download. It has the same errors as Download. For
 // the name of a tree, call FetchTree instead.
 //
 // A large blob that came straight from its sender has only been compared with checksums, not with

@@ -159,7 +159,7 @@ func TestOnlyTheChangesOfATreeTravelAndAreStored(t *testing.T) {
 	}
 }
 
-// A worker without manifests takes the name of a tree for that of a blob without a hash.
+// A worker without manifests takes a tree's name for an unhashed blob's.
 func TestTreeCanBeFetchedAsAPlainBlob(t *testing.T) {
 	inTreeBubble(t, func(t *testing.T, l *treeLink, to *Store) {
 		name, want := newDirectory().with(3, 0, randomBytes(1, chunkBytes+1)).put(t, l.from)

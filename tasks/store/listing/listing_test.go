@@ -67,7 +67,7 @@ func TestTreeNeedsOnlyItsNewFiles(t *testing.T) {
 	base := NewBase(bytes.NewReader(long), NewIndex(section(long), Sum{}), "renamed")
 	plan, _ := Match(t.Context(), l.Files, []*Base{base}).Plan(l)
 	if _, missing := plan.Missing(); missing != int64(len("inline")) {
-		t.Errorf("%d bytes are missing, want only those of the short file", missing)
+		t.Errorf("%d bytes are missing, want only the short file's", missing)
 	}
 }
 
