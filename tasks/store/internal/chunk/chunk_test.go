@@ -6,14 +6,9 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func noise(seed byte, n int) []byte {
@@ -73,34 +68,6 @@ func TestEditChangesOnlyTheChunksAroundIt(t *testing.T) {
 			t.Errorf("%s: %d bytes are missing, want at most 20 KiB", name, missing)
 		}
 	}
-}
-
-// pack returns a tree of 200 files. Most are smaller than a chunk.
-func pack(t *testing.T, prefix string, modified time.Time) []byte {
-	t.Helper()
-	var packed bytes.Buffer
-	w := filetree.NewWriter(&packed)
-
-	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-
-	for i := range 200 {
-		data := noise(byte(i), 1+i*i%3000)
-		if _, err := f.WriteAt(data, 0); err != nil {
-			t.Fatal(err)
-		}
-
-		e := filetree.Entry{Name: fmt.Sprint(prefix, i), ModTime: modified, Size: int64(len(data))}
-		if _, err := w.File(&e, f); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	w.Close()
-	return packed.Bytes()
 }
 
 // Nodes of all versions must cut at the same places.
