@@ -183,7 +183,7 @@ func (a *Agent) ShipUnchecked(ctx context.Context) error {
 		return err
 	}
 	defer f.Close()
-	hash, size, err := a.contents.Blobs.Take(ctx, f, MaxBlobBytes)
+	hash, size, err := a.contents.Blobs.Put(ctx, f, MaxBlobBytes, blob.PutOptions{Keep: blob.WhileHeld})
 	a.program.input = []tasks.Input{{Name: "program", Content: tasks.Content{Blob: hash, Size: size}}}
 	return err
 }

@@ -334,7 +334,7 @@ func (c *taskCopier) open(ctx context.Context, out *api.OutputStatus) (io.ReadCl
 
 // copy stores the content of a file, and adds the file.
 func (c *taskCopier) copy(ctx context.Context, path string, in tasks.Input, content io.Reader) (err error) {
-	in.Blob, in.Size, err = c.blobs.Take(ctx, content, MaxBlobBytes)
+	in.Blob, in.Size, err = c.blobs.Put(ctx, content, MaxBlobBytes, blob.PutOptions{Keep: blob.WhileHeld})
 	if err != nil {
 		return err
 	}

@@ -10,15 +10,17 @@ import (
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/versions"
 )
 
 // masterContents implements master.Contents. The methods Hold, Release, Discard and Progress come
-// from the embedded Store.
+// from the embedded Store, and those of retention.Versions from the cache.
 type masterContents struct {
 	*content.Store
+	projectVersions
 	term *keeper.Term // set only in the keepers' pool member
 }
+
+type projectVersions = blob.Cache
 
 func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content, how blob.Wishes) error {
 	how.SkipsHash = how.SkipsHash && m.term == nil // the keepers compare their copies by hash
@@ -26,7 +28,7 @@ func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content
 }
 
 func (m masterContents) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
-	return m.Blobs.Promise(ctx, files, probe)
+	return m.Blobs.Disk.Promise(ctx, files, probe)
 }
 
 // Sync makes c durable: on the keepers if this agent is their pool member, and otherwise on the
@@ -44,19 +46,14 @@ func (m masterContents) Sync(c *tasks.Content) error {
 func (m masterContents) Load(c *tasks.Content) ([]byte, error) { return m.Value(c) }
 func (m masterContents) Gone(c tasks.Content) bool             { return !m.Blobs.Has(c.Blob) }
 func (m masterContents) Full(err error) bool                   { return errors.Is(err, blob.ErrFull) }
-func (m masterContents) ReclaimProtected(n int64) int64        { return m.Blobs.FreeProtected(n) }
-func (m masterContents) Reclaim(n int64) int64                 { return m.Blobs.Shrink(n) }
-func (m masterContents) Settle()                               { m.Blobs.Settle() }
+func (m masterContents) ReclaimProtected(n int64) int64        { return m.Blobs.Disk.FreeProtected(n) }
+func (m masterContents) Reclaim(n int64) int64                 { return m.Blobs.Disk.Shrink(n) }
+func (m masterContents) Settle()                               { m.Blobs.Disk.Settle() }
 
-func (m masterContents) FreeBytes() int64 { return m.Blobs.FreeDiskBytes() }
-
-func (m masterContents) NoteVersion(j versions.Job)     { m.Blobs.NoteVersion(j) }
-func (m masterContents) EvictWhenUnused(names []string) { m.Blobs.EvictWhenUnused(names) }
-func (m masterContents) EndUploads(hashes []string)     { m.Blobs.EndUploads(hashes) }
-func (m masterContents) DropSuperseded(j versions.Job)  { m.Blobs.DropSuperseded(j) }
+func (m masterContents) FreeBytes() int64 { return m.Blobs.Disk.FreeBytes() }
 
 func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, error) {
-	hash, size, err := m.Blobs.Take(ctx, bytes.NewReader(b), int64(len(b)))
+	hash, size, err := m.Blobs.Put(ctx, bytes.NewReader(b), int64(len(b)), blob.PutOptions{Keep: blob.WhileHeld})
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 

@@ -191,7 +191,7 @@ func (a *Agent) watchWorker() {
 	}
 
 	if a.cfg.onRealNetwork() { // a test network has no machine
-		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Shrink) })
+		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Disk.Shrink) })
 		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, a.facts) })
 		a.wg.Go(a.watchImages)
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/observe/fallback"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
@@ -65,7 +66,9 @@ func (a *Agent) openContents(context.Context) (err error) {
 	if a.term == nil {
 		a.budget = budget.New(budget.Config{Dir: a.home.StateDir, Bytes: a.cfg.CacheBytes, Watch: a.cfg.onRealNetwork()})
 	}
-	return a.contents.Open(a.home.StateDir, a.budget)
+
+	makeRoom := func(n int64) bool { return a.master != nil && a.master.MakeRoom(n) }
+	return a.contents.Open(a.home.StateDir, blob.Config{Budget: a.budget, ExpectsSync: !a.cfg.Temporary, MakeRoom: makeRoom})
 }
 
 // openJournal opens the journal of tasks, and its clock.
@@ -181,8 +184,8 @@ func (a *Agent) workerConfig() worker.Config {
 
 	// The inputs and outputs of tasks.
 	cfg.Open = a.contents.Fetch
-	cfg.Cache = a.contents.Cache(a.home.Path("blobs"))
-	cfg.IsPinned = a.contents.Blobs.IsPinned
+	cfg.Cache = a.contents.Cache()
+	cfg.IsPinned = a.contents.Blobs.Cache.IsPinned
 	cfg.Budget = a.budget
 	if a.cfg.onRealNetwork() {
 		cfg.Descriptors = host.Descriptors{}
@@ -191,13 +194,13 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.FreeBytes = cfg.Cache.FreeBytes
 	cfg.Keep = a.contents.Keep
 	cfg.KeepTemp = a.contents.KeepTemp
-	cfg.Leftovers = a.contents.Blobs
+	cfg.Leftovers = a.contents.Blobs.Failures
 	cfg.ProtectLeftovers = cmp.Or(a.cfg.Retain, defaultRetain)
 	cfg.GatherTemp = a.contents.GatherTemp
-	cfg.Label = a.contents.Blobs.SetLabel
-	cfg.Relate = a.contents.Blobs.Relate
-	cfg.Versions = a.contents.Blobs
-	cfg.Holdings = a.contents.Blobs
+	cfg.Label = a.contents.Blobs.Cache.SetLabel
+	cfg.Relate = a.contents.Blobs.Cache.Relate
+	cfg.Versions = a.contents.Blobs.Cache
+	cfg.Holdings = a.contents.Blobs.Cache
 	cfg.Evict = a.contents.EvictValues
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release
@@ -235,15 +238,11 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	a.copies.wasMoved = !a.cfg.Temporary && a.copies.moved()
 
 	mc := a.masterConfig()
-	if mc.Journal != nil {
-		a.contents.Blobs.ExpectSync()
-	}
 	if a.master, err = master.New(mc); err != nil {
 		return err
 	}
 
 	if a.term == nil {
-		a.contents.Blobs.SetRoom(a.master.MakeRoom)
 		a.budget.AddSurplus(a.master.Delivered())
 	}
 	a.master.SetRetain(mc.Retain, mc.MaxRetained, retainBytes(a.cfg.RetainBytes, a.master, a.home))
@@ -267,7 +266,7 @@ func (a *Agent) masterConfig() master.Config {
 		mc.ScheduleChanged = a.scheduleNews.Send
 	}
 	mc.TempFiles = tempFiles{a}
-	mc.Contents = masterContents{Store: a.contents, term: a.term}
+	mc.Contents = masterContents{Store: a.contents, projectVersions: a.contents.Blobs.Cache, term: a.term}
 	mc.Hints = &a.contents.Hints
 	mc.HasBeenRead = func(offer string) bool { return a.contents.Streams.ProgressOf(offer).ReadBytes > 0 }
 	mc.FetchVersion = a.contents.FetchVersion

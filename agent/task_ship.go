@@ -89,7 +89,7 @@ func storeProgram(ctx context.Context, blobs *blob.Store) ([]tasks.Input, error)
 		return nil, fmt.Errorf("%w: this program needs a C library that workers may not have; hint: build it with CGO_ENABLED=0", tasks.ErrBadOptions)
 	}
 
-	hash, size, err := blobs.Take(ctx, f, MaxBlobBytes)
+	hash, size, err := blobs.Put(ctx, f, MaxBlobBytes, blob.PutOptions{Keep: blob.WhileHeld})
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -32,7 +33,7 @@ func openSource(t *testing.T, dir string) Source {
 	must(t, err)
 	t.Cleanup(func() { j.Close() })
 
-	blobs, err := blob.Open(filepath.Join(dir, "blobs"), 1<<20)
+	blobs, err := blob.Open(blob.Config{Dir: filepath.Join(dir, "blobs"), Budget: budget.New(budget.Config{Dir: t.TempDir(), Bytes: 1 << 20})})
 	must(t, err)
 	t.Cleanup(func() { blobs.Close() })
 
@@ -64,7 +65,7 @@ func TestBackupHasFilesThatAreRemovedMeanwhile(t *testing.T) {
 
 	must(t, s.store(nil))
 	s.Blobs.Release(name)
-	s.Blobs.Settle()
+	s.Blobs.Disk.Settle()
 	os.Remove(spool)
 
 	_, err = io.Copy(&archive, r)
@@ -87,7 +88,7 @@ func TestBackupHasFilesThatAreRemovedMeanwhile(t *testing.T) {
 		t.Errorf("the spool has %q, %v; want the output", got, err)
 	}
 
-	s.Blobs.Settle()
+	s.Blobs.Disk.Settle()
 	for _, sub := range []string{"blobs", TempDir} {
 		if left, _ := os.ReadDir(filepath.Join(s.StateDir, sub)); len(left) > 0 {
 			t.Errorf("%s has %v after the backup, want nothing", sub, left)
@@ -133,8 +134,8 @@ func TestFullDiskTakesRemovedFilesFromBackup(t *testing.T) {
 	io.CopyN(io.Discard, r, 1)
 
 	s.Blobs.Release(name)
-	s.Blobs.Settle()
-	if freed := s.Blobs.Shrink(1); freed == 0 {
+	s.Blobs.Disk.Settle()
+	if freed := s.Blobs.Disk.Shrink(1); freed == 0 {
 		t.Error("the removed file frees no space")
 	}
 	if _, err := io.Copy(io.Discard, r); err == nil {

@@ -27,7 +27,7 @@ func (c *slowCache) Has(hash string) bool {
 func (c *slowCache) Arrived(string) int64 { return 0 }
 func (c *slowCache) Evict(hash string)    { c.blobs.Delete(hash) }
 func (c *slowCache) Settle()              {}
-func (c *slowCache) CacheBytes() int64    { return 1 << 40 }
+func (c *slowCache) Limit() int64         { return 1 << 40 }
 func (c *slowCache) FreeBytes() int64     { return 1 << 40 }
 
 func (c *slowCache) open(_ context.Context, _ string, content *tasks.Content, _ blob.Kin) (io.ReadCloser, error) {

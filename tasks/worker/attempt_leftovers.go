@@ -10,10 +10,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/leftover"
 )
 
-// LeftoverStore keeps the changes of failed tasks on this worker. *blob.Store implements it.
+// LeftoverStore keeps the changes of failed tasks on this worker. blob.Failures implements it.
 type LeftoverStore interface {
 	Leave(ctx context.Context, l *blob.Leftovers, path, name string) (tasks.Content, error)
-	RemoveLeftovers(task tasks.ID)
+	Remove(task tasks.ID)
 }
 
 // prepareLeftovers sets at.Leave for a task that keeps its changes if it fails. It removes the
@@ -25,7 +25,7 @@ func (w *Worker) prepareLeftovers(ctx context.Context, a *attempt, at *tasks.Att
 		return
 	}
 	if a.key.N > 1 {
-		store.RemoveLeftovers(a.key.Task)
+		store.Remove(a.key.Task)
 	}
 
 	l := &blob.Leftovers{Set: leftover.NewSet(), Project: project.Family(a.task), Job: at.Run, Task: a.key.Task}

@@ -10,9 +10,9 @@ import (
 type Holdings interface {
 	// Inventory lists the cached files, the most recently used first. It returns no more than most.
 	Inventory(most int) []holdings.Key
-	// CacheResult caches an output file from Config.Keep under its hash, so that it remains
+	// AddResult caches an output file from Config.Keep under its hash, so that it remains
 	// available after it is released.
-	CacheResult(name, hash string)
+	AddResult(name, hash string)
 }
 
 // AskInventory tells a master which contents the worker holds.
@@ -26,7 +26,7 @@ func (w *Worker) AskInventory(l *wire.Link, most int) {
 // because a later task may need it as an input.
 func (w *Worker) Hashed(_ *wire.Link, name, hash string) {
 	if w.cfg.Holdings != nil {
-		w.cfg.Holdings.CacheResult(name, hash)
+		w.cfg.Holdings.AddResult(name, hash)
 		w.values.rename(name, hash)
 	}
 }

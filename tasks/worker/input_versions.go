@@ -7,7 +7,7 @@ import (
 )
 
 // VersionStore removes the old versions of projects from the worker's cache. Its methods must return
-// quickly. *blob.Store implements it.
+// quickly. blob.Cache implements it.
 type VersionStore interface {
 	NoteVersion(versions.Job)
 	DropSuperseded(versions.Job)

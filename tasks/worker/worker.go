@@ -154,7 +154,7 @@ type Config struct {
 	// Label sets the name under which a blob from Keep or KeepTemp appears in the list of cache
 	// entries. It may be nil.
 	Label func(blob, name string)
-	// Relate adds a blob from Keep to a family of related blobs, as blob.Store.Relate does. It may
+	// Relate adds a blob from Keep to a family of related blobs, as blob.Cache.Relate does. It may
 	// be nil.
 	Relate func(family string, m blob.Member)
 	// Versions removes the old versions of projects from the cache. By default they remain cached.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -31,7 +32,7 @@ type storeAgent struct {
 }
 
 func (a *storeAgent) PutCachedBlob(ctx context.Context, r io.Reader) (string, int64, error) {
-	hash, size, err := a.Put(ctx, r, 1<<30)
+	hash, size, err := a.Put(ctx, r, 1<<30, blob.PutOptions{})
 	a.bytes.Add(size)
 	return hash, size, err
 }
@@ -60,7 +61,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	store, err := blob.Open(t.TempDir(), 1<<30)
+	store, err := blob.Open(blob.Config{Dir: t.TempDir(), Budget: budget.New(budget.Config{Dir: t.TempDir(), Bytes: 1 << 30})})
 	if err != nil {
 		t.Fatal(err)
 	}

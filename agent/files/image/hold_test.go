@@ -18,12 +18,12 @@ import (
 type expiringLayers struct{ *blob.Store }
 
 func (s expiringLayers) HasLayer(_ context.Context, hash string) (bool, error) {
-	_, err := s.Renew(hash)
+	_, err := s.Images.RenewLayer(hash)
 	return err == nil, nil
 }
 
 func (s expiringLayers) PutLayer(ctx context.Context, r io.Reader, size int64) (string, error) {
-	hash, _, err := s.Put(ctx, r, size)
+	hash, _, err := s.Put(ctx, r, size, blob.PutOptions{})
 	return hash, err
 }
 
@@ -42,12 +42,12 @@ func (o slowOrigin) openBlob(_ context.Context, hash string) (io.ReadCloser, err
 
 func TestLayersStayUntilLongPullEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, err := blob.Open(t.TempDir(), 0)
+		store, err := blob.Open(blob.Config{Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer store.Close()
-		store.Put(t.Context(), strings.NewReader("old"), 3)
+		store.Put(t.Context(), strings.NewReader("old"), 3, blob.PutOptions{})
 
 		from := slowOrigin{contents: map[string]string{}}
 		var layers []tasks.Content

@@ -40,7 +40,7 @@ func AsBlock(ctx context.Context) context.Context { return context.WithValue(ctx
 // Put stores a client's upload, and returns its name and size.
 func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, err error) {
 	if ctx.Value(blockKey{}) == nil {
-		return s.Blobs.Put(ctx, r, MaxBytes)
+		return s.Blobs.Put(ctx, r, MaxBytes, blob.PutOptions{})
 	}
 
 	head := bytes.NewBuffer(make([]byte, 0, usualBlockBytes))
@@ -55,7 +55,7 @@ func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, 
 	if name := block.NewName(data); s.blocks.Add(name, data) {
 		return name, int64(len(data)), nil
 	}
-	return s.Blobs.Put(ctx, io.MultiReader(head, r), MaxBytes)
+	return s.Blobs.Put(ctx, io.MultiReader(head, r), MaxBytes, blob.PutOptions{})
 }
 
 // Withdraw undoes one Put.

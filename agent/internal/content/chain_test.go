@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -27,11 +28,11 @@ func newMaster(t *testing.T) *master {
 		return m, m.ID != "stranger"
 	}}
 	s.Member = func(string) (m membership.Member, listed bool) { return m, false }
-	if err := s.Open(t.TempDir(), budget.New(budget.Config{Bytes: 0})); err != nil {
+	if err := s.Open(t.TempDir(), blob.Config{Budget: budget.New(budget.Config{Bytes: 0})}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	hash, _, err := s.Blobs.Put(t.Context(), strings.NewReader("input"), 10)
+	hash, _, err := s.Blobs.Put(t.Context(), strings.NewReader("input"), 10, blob.PutOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

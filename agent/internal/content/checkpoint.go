@@ -11,7 +11,7 @@ import (
 // Take stores the data from r, and keeps it until Discard is called. size is an estimate of its
 // length.
 func (s *Store) Take(ctx context.Context, r io.Reader, size int64) (tasks.Content, error) {
-	hash, size, err := s.Blobs.Take(ctx, blob.Sized(r, size), MaxBytes)
+	hash, size, err := s.Blobs.Put(ctx, blob.Sized(r, size), MaxBytes, blob.PutOptions{Keep: blob.WhileHeld})
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 

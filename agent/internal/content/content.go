@@ -18,7 +18,6 @@ import (
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
-	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/store/inprocess"
@@ -67,9 +66,9 @@ type Store struct {
 	gathering sync.Map // by holder: a channel of capacity 1 that serializes gatherTree
 }
 
-// Open opens the blob store and the stream store in stateDir. If Blobs is already set, it is used
-// as it is.
-func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
+// Open opens the blob store and the stream store in stateDir. cfg configures the former, apart from
+// its directory and its bases. If Blobs is already set, it is used as it is.
+func (s *Store) Open(stateDir string, cfg blob.Config) (err error) {
 	s.borrowed = s.Blobs != nil
 	s.chains.byHash = map[string][]*receiver{}
 	s.silent.until = map[string]time.Time{}
@@ -82,14 +81,15 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	}
 
 	if !s.borrowed {
-		if s.Blobs, err = blob.OpenWithBudget(filepath.Join(stateDir, "blobs"), b); err != nil {
+		cfg.Dir = filepath.Join(stateDir, "blobs")
+		cfg.Bases = blob.CachedBases
+		cfg.Fallbacks = s.Fallbacks
+		if s.Blobs, err = blob.Open(cfg); err != nil {
 			return err
 		}
-		s.Blobs.UseChunks()
-		s.Blobs.SetFallbacks(s.Fallbacks)
 	}
 
-	s.InProcess = inprocess.NewTable(s.Blobs)
+	s.InProcess = inprocess.NewTable(s.Blobs.Temp, s.Blobs.Disk.FreeBytes)
 	return nil
 }
 

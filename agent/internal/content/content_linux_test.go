@@ -10,7 +10,7 @@ import (
 
 // Another process can write to an output file while the agent reads it.
 func TestGrowingOutputIsNotReadCompletely(t *testing.T) {
-	store, err := blob.Open(t.TempDir(), 0)
+	store, err := blob.Open(blob.Config{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

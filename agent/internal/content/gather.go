@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -57,7 +58,7 @@ func (s *Store) gatherTree(ctx context.Context, holder string, hashes []string) 
 	}
 
 	s.readTree(ctx, holder, treeRequest{Blobs: hashes}, func(_ string, data []byte) error {
-		hash, _, err := s.Blobs.TakeCached(ctx, bytes.NewReader(data), filetree.MaxBlobBytes)
+		hash, _, err := s.Blobs.Put(ctx, bytes.NewReader(data), filetree.MaxBlobBytes, blob.PutOptions{Keep: blob.Cached})
 		if err == nil {
 			budget.ReleaseAtEnd(ctx, func() { s.Blobs.Release(hash) })
 		}

@@ -29,7 +29,7 @@ func newHeldFile(t *testing.T, master *Store, size int, holders ...string) *held
 	rand.NewChaCha8([32]byte{byte(size)}).Read(f.data)
 
 	var err error
-	f.Blob, f.Size, err = master.Blobs.Put(t.Context(), bytes.NewReader(f.data), int64(size))
+	f.Blob, f.Size, err = master.Blobs.Put(t.Context(), bytes.NewReader(f.data), int64(size), blob.PutOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func (f *heldFile) cacheAsResult(t *testing.T, worker *Store, data []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	worker.Blobs.CacheResult(staged.Blob, f.Blob)
+	worker.Blobs.Cache.AddResult(staged.Blob, f.Blob)
 	worker.Release(&staged)
 }
 

@@ -13,8 +13,8 @@ func (s *Store) writeOut(name string) {
 // them and from the cache.
 func (s *Store) EvictValues(names []string) {
 	s.InProcess.Drop(names)
-	s.Blobs.EvictWhenUnused(names)
+	s.Blobs.Cache.EvictWhenUnused(names)
 }
 
 // HoldsTemp reports whether this node has a temporary file that is new or in use.
-func (s *Store) HoldsTemp() bool { return !s.InProcess.IsEmpty() || s.Blobs.HoldsTemp() }
+func (s *Store) HoldsTemp() bool { return !s.InProcess.IsEmpty() || s.Blobs.Temp.IsAnyHeld() }

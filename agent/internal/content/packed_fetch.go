@@ -171,7 +171,7 @@ func (s *Store) requestPacked(ctx context.Context, node string, req *packedReque
 // marks a as finished.
 func (r *SnapshotReader) store(ctx context.Context, a *arrival, form packedForm, answer io.Reader) error {
 	take := func(data io.Reader) error {
-		hash, size, err := r.s.Blobs.TakeProgram(ctx, blob.Sized(data, a.Size), a.Size)
+		hash, size, err := r.s.Blobs.Images.PutFile(ctx, blob.Sized(data, a.Size), a.Size)
 		switch {
 		case errors.Is(err, blob.ErrTooLarge):
 			return catalog.ErrDamaged
@@ -179,7 +179,7 @@ func (r *SnapshotReader) store(ctx context.Context, a *arrival, form packedForm,
 			return err
 		case hash != a.Hash || size != a.Size:
 			r.s.Blobs.Release(hash)
-			r.s.Blobs.Evict(hash)
+			r.s.Blobs.Cache.Evict(hash)
 			return catalog.ErrDamaged
 		}
 

@@ -135,7 +135,7 @@ func (a *packedAnswer) writeFile(i int) error {
 		return a.writeBytes(packedLine{File: i, Form: asFrame}, io.NewSectionReader(pack, file.At, file.Stored))
 	}
 
-	if f, size, err := a.s.Blobs.OpenUnchecked(file.Hash); err == nil {
+	if f, size, err := a.s.Blobs.Images.OpenPack(file.Hash); err == nil {
 		defer f.Close()
 		if size == file.Size {
 			return a.writeBytes(packedLine{File: i, Form: asPlain}, io.NewSectionReader(f, 0, size))
@@ -151,7 +151,7 @@ func (a *packedAnswer) openPack(file catalog.Packed) *os.File {
 		return nil
 	}
 
-	open := a.s.Blobs.OpenUnchecked
+	open := a.s.Blobs.Images.OpenPack
 	if a.req.Check {
 		open = a.s.Blobs.Get // it repairs or removes a damaged pack
 	}

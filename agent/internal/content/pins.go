@@ -68,7 +68,7 @@ func (s *Store) ServePins(w http.ResponseWriter, r *http.Request) {
 // that was lost may have been recreated since.
 func (s *Store) changePins(c *pinChange) error {
 	if c.Fetched != "" {
-		s.Blobs.Unprotect(c.Fetched)
+		s.Blobs.Failures.Unprotect(c.Fetched)
 		return nil
 	}
 
@@ -95,7 +95,7 @@ func (s *Store) changePins(c *pinChange) error {
 
 	delete(p.byMaster, c.Master)
 	if len(hashes) > 0 {
-		set := &pinSet{hashes: hashes, release: s.Blobs.HoldTemp(hashes)}
+		set := &pinSet{hashes: hashes, release: s.Blobs.Temp.Pin(hashes)}
 		set.expiry = time.AfterFunc(pinTime, func() { p.expire(c.Master, set) })
 		p.byMaster[c.Master] = set
 	}

@@ -46,7 +46,7 @@ func newNode(t *testing.T, network *memnet.Network, number, rate int) *Store {
 		req, _ := http.NewRequestWithContext(ctx, method, "http://"+node+path, nil)
 		return named{client.Transport, ip}.RoundTrip(req)
 	}
-	if err := s.Open(t.TempDir(), budget.New(budget.Config{Bytes: 1 << 30})); err != nil {
+	if err := s.Open(t.TempDir(), blob.Config{Budget: budget.New(budget.Config{Bytes: 1 << 30})}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -72,7 +72,7 @@ func spread(t *testing.T, size, workers int, slow ...int) (took time.Duration) {
 
 	data := make([]byte, size)
 	rand.NewChaCha8([32]byte{}).Read(data)
-	hash, _, err := master.Blobs.Put(t.Context(), bytes.NewReader(data), int64(size))
+	hash, _, err := master.Blobs.Put(t.Context(), bytes.NewReader(data), int64(size), blob.PutOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestManyFilesLeaveANarrowSenderAboutOnce(t *testing.T) {
 		var files []tasks.Content
 		random := rand.NewChaCha8([32]byte{})
 		for range count {
-			hash, _, err := master.Blobs.Put(t.Context(), io.LimitReader(random, size), size)
+			hash, _, err := master.Blobs.Put(t.Context(), io.LimitReader(random, size), size, blob.PutOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -189,7 +189,7 @@ func TestAssembledFileLeavesItsSenderOnce(t *testing.T) {
 
 		// send returns the time until all workers have the data.
 		send := func(data []byte) time.Duration {
-			hash, _, err := master.Blobs.Put(t.Context(), bytes.NewReader(data), size)
+			hash, _, err := master.Blobs.Put(t.Context(), bytes.NewReader(data), size, blob.PutOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -26,7 +26,7 @@ const (
 
 // KeepTemp takes ownership of a temporary output file, which stays on this node.
 func (s *Store) KeepTemp(ctx context.Context, path string) (tasks.Content, error) {
-	hash, size, err := s.Blobs.KeepTemp(ctx, path)
+	hash, size, err := s.Blobs.Temp.Keep(ctx, path)
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 
@@ -82,7 +82,7 @@ func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content
 func (s *Store) openOrFetch(ctx context.Context, node string, c *tasks.Content) (*blob.Held, error) {
 	if node == s.Node {
 		s.writeOut(c.Blob)
-		return s.Blobs.UseTemp(ctx, c.Blob)
+		return s.Blobs.Temp.Use(ctx, c.Blob)
 	}
 
 	request := s.sharedRequest(node, c)

@@ -20,9 +20,9 @@ func (svc *Service) dropOldVersions(t *tasks.Task) {
 		return
 	}
 
-	cache.NoteVersion(*version)
-	cache.EndUploads(version.Inputs)
-	cache.DropSuperseded(*version)
+	cache.Cache.NoteVersion(*version)
+	cache.Cache.EndUploads(version.Inputs)
+	cache.Cache.DropSuperseded(*version)
 }
 
 // OpenKeptResult downloads and opens the output called name of a project job that the keepers

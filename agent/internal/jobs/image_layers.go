@@ -20,7 +20,7 @@ func (svc *Service) Layers() api.LayerStore { return layerStore{svc} }
 // put stores a layer in the layer cache, or as an ordinary blob if the agent has no such cache.
 func (l layerStore) put(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	if cache := l.svc.cfg.Layers(); cache != nil {
-		return cache.PutCached(ctx, r, content.MaxBytes)
+		return cache.Images.PutLayer(ctx, r, content.MaxBytes)
 	}
 	return l.svc.backend.PutBlob(ctx, r)
 }
@@ -37,7 +37,7 @@ func (l layerStore) renew(ctx context.Context, hash string) (size int64, err err
 
 func (l layerStore) renewOwn(hash string) (size int64, err error) {
 	if cache := l.svc.cfg.Layers(); cache != nil {
-		return cache.Renew(hash)
+		return cache.Images.RenewLayer(hash)
 	}
 
 	f, size, err := l.svc.backend.OpenBlob(hash)

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// The layers of a snapshot are accepted without a comparison with their hashes, see blob.Store.OpenUnchecked.
+// The layers of a snapshot are accepted without a comparison with their hashes, see blob.Images.
 
 // KeepPack protects a pack (a layer of a snapshot) from eviction for the next few minutes, and
 // returns its size. link is the value of api.LinkHeader, or empty.
@@ -22,18 +22,18 @@ func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
 	case store == nil:
 		return 0, blob.ErrNotFound
 	case link == "":
-		return store.KeepUnchecked(hash)
+		return store.Images.RenewPack(hash)
 	case !strings.HasPrefix(link, api.LinkPrefix) || filepath.Base(link) != link:
 		return 0, api.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", api.LinkHeader, link)
 	}
-	return store.AdoptLinked(hash, link, svc.cfg.Temporary)
+	return store.Images.AdoptLinkedPack(hash, link, svc.cfg.Temporary)
 }
 
 // KeepPack implements api.PackStore for a caller in this process.
 func (l layerStore) KeepPack(_ context.Context, hash, path string) (bool, error) {
 	_, err := l.svc.KeepPack(hash, "")
 	if store := l.svc.cfg.Layers(); errors.Is(err, blob.ErrNotFound) && store != nil && path != "" {
-		_, err = store.Adopt(hash, path, l.svc.cfg.Temporary)
+		_, err = store.Images.AdoptPack(hash, path, l.svc.cfg.Temporary)
 	}
 
 	if errors.Is(err, blob.ErrNotFound) {

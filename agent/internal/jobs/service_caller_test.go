@@ -30,7 +30,7 @@ func TestSenderRepeatsSubmissionOnlyIfItsConnectionBroke(t *testing.T) {
 		"sender lacks the file":               {http.StatusNotFound, io.EOF, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			store, err := blob.Open(t.TempDir(), 0)
+			store, err := blob.Open(blob.Config{Dir: t.TempDir()})
 			if err != nil {
 				t.Fatal(err)
 			}

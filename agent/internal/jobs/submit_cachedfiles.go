@@ -20,7 +20,7 @@ import (
 // has no cache, it stores an ordinary blob.
 func (svc *Service) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	if cache := svc.cfg.Layers(); cache != nil {
-		return cache.PutRetained(ctx, r, content.MaxBytes)
+		return cache.Put(ctx, r, content.MaxBytes, blob.PutOptions{Keep: blob.Retained})
 	}
 	return svc.backend.PutBlob(ctx, r)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -88,7 +89,7 @@ func inCluster(t *testing.T, n int, test func(t *testing.T, c *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, net: memnet.New()}
 		c.lead = func(ctx context.Context, h *host, t *Term) error {
-			for _, hash := range t.Blobs().Hashes() {
+			for _, hash := range t.Blobs().Replica.Hashes() {
 				t.Blobs().Hold(hash)
 			}
 			t.Started(idleMaster{})
@@ -405,7 +406,7 @@ func (c *cluster) wantRecord(n uint64, want string) {
 func (c *cluster) syncFile(text string) string {
 	c.t.Helper()
 	_, t := c.leader()
-	hash, _, err := t.Blobs().Put(c.t.Context(), strings.NewReader(text), 1<<20)
+	hash, _, err := t.Blobs().Put(c.t.Context(), strings.NewReader(text), 1<<20, blob.PutOptions{})
 	c.must(errors.Join(err, t.Blobs().Hold(hash), t.Sync(hash), t.commit()))
 	return hash
 }

@@ -52,7 +52,7 @@ func (r *replica) download(node, hash string) error {
 	if !errors.Is(err, blob.ErrFull) {
 		return err
 	}
-	if freed := f.store.TrimBases(0); freed > 0 {
+	if freed := f.store.Replica.TrimBases(0); freed > 0 {
 		return r.download(node, hash)
 	}
 

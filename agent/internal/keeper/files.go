@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -59,8 +58,7 @@ func fileID(hash string) (id tasks.ID) {
 	return id
 }
 
-// openFiles opens the files of a replica. It calls full when n more bytes of a file do not fit on the disk.
-func openFiles(dir string, j journal.Reader, caches *budget.Budget, full func(n int64)) (f *files, err error) {
+func (r *replica) openFiles(j journal.Reader) (f *files, err error) {
 	f = &files{
 		listed:  map[tasks.ID]string{},
 		missing: map[string]bool{},
@@ -68,28 +66,17 @@ func openFiles(dir string, j journal.Reader, caches *budget.Budget, full func(n 
 		spare:   map[string]time.Time{},
 		misfits: map[string]misfit{},
 	}
-	if f.store, err = blob.Open(filepath.Join(dir, "blobs"), 0); err != nil {
+
+	f.store, err = blob.Open(blob.Config{
+		Dir:         filepath.Join(r.cfg.Dir, "blobs"),
+		Bases:       blob.KeptBases,
+		ExpectsSync: true,
+		MakeRoom:    r.makeRoomForFile,
+		Repair:      r.repair,
+	})
+	if err != nil {
 		return nil, err
 	}
-
-	f.store.KeepBases()
-	f.store.SetRoom(func(n int64) bool {
-		if freed := f.store.TrimBases(0); freed > 0 {
-			return true
-		}
-		if freed := caches.MakeRoom(n); freed > 0 {
-			return true
-		}
-
-		f.mu.Lock()
-		m := f.master
-		f.mu.Unlock()
-		if m != nil && m.MakeRoom(n) {
-			return true
-		}
-		full(n)
-		return false
-	})
 
 	f.follow()
 	err = j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
@@ -101,6 +88,28 @@ func openFiles(dir string, j journal.Reader, caches *budget.Budget, full func(n 
 		return nil, err
 	}
 	return f, nil
+}
+
+// makeRoomForFile is called when n more bytes of a file don't fit on the disk. It reports whether it
+// has freed any space.
+func (r *replica) makeRoomForFile(n int64) bool {
+	f := r.files
+	if freed := f.store.Replica.TrimBases(0); freed > 0 {
+		return true
+	}
+	if freed := r.cfg.Caches.MakeRoom(n); freed > 0 {
+		return true
+	}
+
+	f.mu.Lock()
+	m := f.master
+	f.mu.Unlock()
+	if m != nil && m.MakeRoom(n) {
+		return true
+	}
+
+	r.noteFailedWrite(n)
+	return false
 }
 
 // apply updates the list of files from the kindFile records in rs.
@@ -150,7 +159,7 @@ func (f *files) removeSpare(hasLeader bool) {
 		if !hasLeader {
 			f.spare[hash] = time.Now()
 		} else if time.Since(since) > spareTime {
-			f.store.SetHolds(hash, 0)
+			f.store.Replica.SetHolds(hash, 0)
 			f.store.Expire(hash)
 			delete(f.held, hash)
 			delete(f.spare, hash)
@@ -163,7 +172,7 @@ func (f *files) forgetMaster() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for hash := range f.held {
-		f.store.SetHolds(hash, 1)
+		f.store.Replica.SetHolds(hash, 1)
 	}
 }
 
@@ -178,7 +187,7 @@ func (f *files) lead(ctx context.Context, m Master) {
 
 	f.master = m
 	for hash := range f.held {
-		f.store.ForgetPuts(hash) // the replica's download counts as one, which no client would withdraw
+		f.store.Replica.ForgetPuts(hash) // the replica's download counts as one, which no client would withdraw
 		f.store.Release(hash)
 	}
 	clear(f.held)
@@ -192,7 +201,7 @@ func (f *files) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.master = nil
-	for _, hash := range slices.AppendSeq(f.store.Hashes(), maps.Values(f.listed)) {
+	for _, hash := range slices.AppendSeq(f.store.Replica.Hashes(), maps.Values(f.listed)) {
 		f.noteLocked(hash)
 	}
 }

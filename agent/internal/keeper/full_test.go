@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 func TestFullMajorityIsReportedAtOnceAndByName(t *testing.T) {
@@ -17,7 +18,7 @@ func TestFullMajorityIsReportedAtOnceAndByName(t *testing.T) {
 		}
 		wantError(t, errors.New(c.report().Problem), "can't accept jobs", full[0].Name, full[1].Name)
 
-		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 1<<20)
+		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 1<<20, blob.PutOptions{})
 		c.must(err)
 		answer := api.ErrorOf(term.Sync(hash))
 		if answer.Code != api.CodeDiskFull || !strings.Contains(answer.Message, "full on the keeper k") {

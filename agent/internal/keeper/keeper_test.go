@@ -264,7 +264,7 @@ func TestFileStaysUntilKeeperLearnsOfCommit(t *testing.T) {
 	withKeepers(t, func(t *testing.T, c *cluster) {
 		_, term := c.leader()
 		h := c.followers()[0]
-		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100)
+		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100, blob.PutOptions{})
 		c.must(errors.Join(err, term.store(t.Context(), member{h.replica().ID, h.Host}, hash)))
 		for _, other := range c.hosts {
 			other.kill()
@@ -353,7 +353,7 @@ func TestSyncWaitsForMajority(t *testing.T) {
 		for _, h := range c.followers() {
 			h.kill()
 		}
-		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100)
+		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100, blob.PutOptions{})
 		c.must(err)
 		if err := term.Sync(hash); !errors.Is(err, ErrDeposed) { // so the submitter tries the next leader
 			t.Errorf("Sync without a majority = %v, want ErrDeposed", err)

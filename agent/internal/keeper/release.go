@@ -12,7 +12,7 @@ import (
 // checkRelease returns an error if a host's release is too old for it to become a keeper.
 func (k *Keeper) checkRelease(name string, number release.Number) error {
 	r := k.replica.Load()
-	if r != nil && number < release.Manifests && slices.ContainsFunc(r.files.store.Hashes(), filetree.IsManifestName) {
+	if r != nil && number < release.Manifests && slices.ContainsFunc(r.files.store.Replica.Hashes(), filetree.IsManifestName) {
 		return fmt.Errorf("%s can't become a keeper: its release can't store the jobs' directories; hint: upgrade scagent on that host", name)
 	}
 	return release.Check(name, number)

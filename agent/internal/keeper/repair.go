@@ -13,7 +13,7 @@ import (
 // keeps it in the list, and the other keepers keep their copies.
 
 // isDamaged reports whether a file waits for repair.
-func (f *files) isDamaged(hash string) bool { return slices.Contains(f.store.Damaged(), hash) }
+func (f *files) isDamaged(hash string) bool { return slices.Contains(f.store.Replica.Damaged(), hash) }
 
 // repair replaces a damaged file with another keeper's copy. If all the others respond that they
 // don't have it, repair removes the file.
@@ -44,7 +44,7 @@ func (r *replica) repair(hash string) error {
 func (f *files) dropDamaged(hash string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.store.DropDamaged(hash) {
+	if f.store.Replica.DropDamaged(hash) {
 		delete(f.held, hash)
 		f.noteLocked(hash)
 	}
@@ -52,7 +52,7 @@ func (f *files) dropDamaged(hash string) {
 
 // repairAll tries once to repair each damaged file.
 func (r *replica) repairAll() {
-	for _, hash := range r.files.store.Damaged() {
+	for _, hash := range r.files.store.Replica.Damaged() {
 		if err := r.repair(hash); err != nil {
 			r.log().Debug("keeper: a file was not repaired", "blob", hash, "err", err)
 		}

@@ -39,7 +39,7 @@ func TestLeaderTakesDamagedFileFromKeeperWithIntactOne(t *testing.T) {
 		time.Sleep(2 * removalDelay)
 
 		for _, h := range c.hosts {
-			f, _, err := h.replica().files.store.GetUnrepaired(hash)
+			f, _, err := h.replica().files.store.Replica.GetUnrepaired(hash)
 			c.must(err)
 			got, err := io.ReadAll(f)
 			c.must(errors.Join(err, f.Close()))

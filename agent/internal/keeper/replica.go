@@ -152,12 +152,8 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 		r.node.Campaign() // the only voter need not wait
 	}
 
-	r.files, err = openFiles(r.cfg.Dir, j, r.cfg.Caches, r.noteFailedWrite)
-	if err != nil {
-		return err
-	}
-	r.files.store.SetRepair(r.repair)
-	return nil
+	r.files, err = r.openFiles(j)
+	return err
 }
 
 func (r *replica) close() {

@@ -19,7 +19,7 @@ import (
 func (t *Term) Sync(name string) error {
 	var syncs errgroup.Group
 	syncs.SetLimit(maxSyncs)
-	for _, hash := range t.r.files.store.BlobsOf(name) { // the other keepers store the blobs of a tree like any files
+	for _, hash := range t.r.files.store.Replica.BlobsOf(name) { // the other keepers store the blobs of a tree like any files
 		syncs.Go(func() error { return t.syncFile(hash) })
 	}
 	return syncs.Wait()

@@ -244,7 +244,7 @@ func (b *steadyBody) Read(p []byte) (n int, err error) {
 }
 
 func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
-	f, size, err := r.files.store.GetUnrepaired(req.PathValue("hash")) // don't repair it, or two keepers could wait for each other
+	f, size, err := r.files.store.Replica.GetUnrepaired(req.PathValue("hash")) // don't repair it, or two keepers could wait for each other
 	if errors.Is(err, blob.ErrCorrupt) || errors.Is(err, blob.ErrDamaged) {
 		return fmt.Errorf("%w: its copy is damaged", blob.ErrNotFound)
 	}

@@ -310,7 +310,7 @@ func (w *world) submitAt(p *runningPool, n, kind int, command string) []tasks.ID
 	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{command}}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
 	s.Options.Detached, s.Options.Unmatched, s.Options.WaitWorkers = true, true, time.Hour
 	if kind >= 2 {
-		hash, size, err := p.term.Blobs().Put(ctx, strings.NewReader(fmt.Sprint("input ", n)), 100)
+		hash, size, err := p.term.Blobs().Put(ctx, strings.NewReader(fmt.Sprint("input ", n)), 100, blob.PutOptions{})
 		if err != nil {
 			w.logf("the input of job %d: %v", n, err)
 			return nil

@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -299,7 +300,7 @@ func (l *ResultLab) keep(path string) (tasks.Content, error) {
 	if err != nil || len(b) < tasks.MaxInlineBytes {
 		return tasks.Content{Inline: b}, err
 	}
-	hash, size, err := l.Store.Put(context.Background(), bytes.NewReader(b), int64(len(b)))
+	hash, size, err := l.Store.Put(context.Background(), bytes.NewReader(b), int64(len(b)), blob.PutOptions{})
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 

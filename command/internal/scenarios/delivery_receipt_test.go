@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -18,7 +19,7 @@ import (
 func leaveBig(b **apitest.Backend) apitest.Run {
 	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		content := bytes.Repeat([]byte(a.ID.String()), tasks.MaxInlineBytes/8)
-		hash, size, err := (*b).Store.Put(ctx, bytes.NewReader(content), 1<<20)
+		hash, size, err := (*b).Store.Put(ctx, bytes.NewReader(content), 1<<20, blob.PutOptions{})
 		if err != nil {
 			return tasks.Outcome{Code: tasks.Internal, Text: err.Error()}
 		}

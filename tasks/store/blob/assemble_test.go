@@ -155,7 +155,7 @@ func (l *meteredLink) wantRequests(t *testing.T, endings ...string) {
 
 func openWithChunks(t *testing.T, dir string) *Store {
 	s := mustOpen(t, dir)
-	s.UseChunks()
+	s.loadBases(CachedBases)
 	return s
 }
 
@@ -349,7 +349,7 @@ func TestInvalidRangesAreRefused(t *testing.T) {
 
 func openWithBases(t *testing.T, dir string) *Store {
 	s := mustOpen(t, dir)
-	s.KeepBases()
+	s.loadBases(KeptBases)
 	return s
 }
 
@@ -371,7 +371,7 @@ func TestPullTakesChunksFromARemovedBlob(t *testing.T) {
 		l.wantRequests(t, outlinePath)
 		l.wantBytes(t, 1000, 1010)
 
-		if freed := to.Shrink(1); freed != markedBytes || to.HasBases() {
+		if freed := to.Disk.Shrink(1); freed != markedBytes || (len(to.kept.members()) > 0) {
 			t.Errorf("Shrink = %d, want the %d bytes of the removed blob, and no bases", freed, markedBytes)
 		}
 		mustHave(t, to, content)
@@ -386,14 +386,14 @@ func TestBaseOutlastsItsBlobOnlyForBaseTime(t *testing.T) {
 		to.Hold(sum(content))
 
 		time.Sleep(2 * BaseTime)
-		to.TrimBases(1 << 30)
+		to.Replica.TrimBases(1 << 30)
 		to.Release(sum(content))
-		if freed := to.TrimBases(1 << 30); freed != 0 || !to.HasBases() {
+		if freed := to.Replica.TrimBases(1 << 30); freed != 0 || !(len(to.kept.members()) > 0) {
 			t.Fatal("the base has gone with its blob")
 		}
 
 		time.Sleep(BaseTime)
-		if freed := to.TrimBases(1 << 30); freed != int64(len(content)) {
+		if freed := to.Replica.TrimBases(1 << 30); freed != int64(len(content)) {
 			t.Errorf("TrimBases = %d, want %d", freed, len(content))
 		}
 	})

@@ -16,7 +16,7 @@ func BenchmarkTransfer(b *testing.B) {
 	defer srv.Close()
 	path := filepath.Join(b.TempDir(), "f")
 	b.Run("fetch/payload=256MiB", func(b *testing.B) {
-		hash, _, err := from.Put(b.Context(), io.LimitReader(endless{}, size), size)
+		hash, _, err := from.Put(b.Context(), io.LimitReader(endless{}, size), size, PutOptions{})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -77,7 +77,7 @@ type endless struct{}
 func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
 func mustOpenB(b *testing.B) *Store {
-	s, err := Open(b.TempDir(), 0)
+	s, err := openWithCache(b.TempDir(), 0)
 	if err != nil {
 		b.Fatal(err)
 	}

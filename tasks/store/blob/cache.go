@@ -10,6 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
+// Cache manages the blobs that stay without a hold, for as long as the budget allows.
+type Cache struct{ s *Store }
+
 // SingleUseStdin is a note of a task. It says that no other task reads the same standard input, so
 // the worker does not cache it.
 const SingleUseStdin = taskmeta.SingleUseStdin
@@ -44,9 +47,10 @@ func (s *Store) unlistLocked(e *entry) {
 	}
 }
 
-// SetLabel sets the label under which a staged blob, or a blob from KeepTemp, appears in the list
+// SetLabel sets the label under which a staged blob, or a blob from Temp.Keep, appears in the list
 // of cache entries.
-func (s *Store) SetLabel(hash, label string) {
+func (c Cache) SetLabel(hash, label string) {
+	s := c.s
 	s.mu.Lock()
 	e := s.blobs[hash]
 	isTemp := e != nil && e.kind == budget.Temp
@@ -120,4 +124,52 @@ func (h *Held) releaseAfterRun(e *entry) {
 	} else {
 		release() // the master on this node holds it
 	}
+}
+
+// Limit returns the current size limit of the cache.
+func (c Cache) Limit() int64 { return c.s.budget.Limit() }
+
+// Arrived returns how many bytes of a blob or tree a running Fetch has stored so far, or 0 if there
+// is no such Fetch.
+func (c Cache) Arrived(hash string) int64 {
+	s := c.s
+	var path string
+	s.mu.Lock()
+	t := s.fetching[hash]
+	if t != nil {
+		path = t.path
+	}
+	s.mu.Unlock()
+
+	if tree := s.treeOf(hash); tree != nil && (t != nil || s.Has(hash)) {
+		n := tree.size
+		for _, member := range tree.blobs[:len(tree.blobs)-1] {
+			if !s.Has(member.Hash) {
+				n -= member.Size - s.Cache.Arrived(member.Hash)
+			}
+		}
+		return n
+	}
+
+	if path == "" {
+		return 0
+	}
+	st, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return st.Size()
+}
+
+// IsPinned reports whether the store has a blob or tree that it can't evict at present.
+func (c Cache) IsPinned(hash string) bool {
+	s := c.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if t := s.trees[hash]; t != nil {
+		return t.holds > 0
+	}
+	e := s.blobs[hash]
+	return e != nil && e.unused == nil
 }

@@ -59,7 +59,7 @@ func mustFetch(t *testing.T, s *Store, url string, b []byte) *Held {
 func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	from, dir := mustOpen(t, t.TempDir()), t.TempDir()
 	url, gets := counted(t, from)
-	to, err := Open(dir, 14336)
+	to, err := openWithCache(dir, 14336)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 		t.Helper()
 		before := gets.Load()
 		mustFetch(t, to, url, all[i]).Close()
-		to.Settle()
+		to.Disk.Settle()
 		return gets.Load() > before
 	}
 	for i, c := range []struct {
@@ -106,7 +106,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	for _, h := range held {
 		h.Close()
 	}
-	to.Settle()
+	to.Disk.Settle()
 	if st := to.Stats(); st.Bytes != 3*4096 || st.Held != 0 {
 		t.Errorf("%+v, want the three used last", st)
 	}
@@ -119,7 +119,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 		}
 	}
 	to.Close()
-	if to, err = Open(dir, 2*4096); err != nil {
+	if to, err = openWithCache(dir, 2*4096); err != nil {
 		t.Fatal(err)
 	}
 	defer to.Close()
@@ -137,7 +137,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 func TestFetchedBlobThatIsPutStays(t *testing.T) {
 	from := mustOpen(t, t.TempDir())
 	url, _ := counted(t, from)
-	to, err := Open(t.TempDir(), 5000) // for one block
+	to, err := openWithCache(t.TempDir(), 5000) // for one block
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestChangedInputIsNotCached(t *testing.T) {
 func TestWithoutACacheEachFetchDownloads(t *testing.T) {
 	from, dir := mustOpen(t, t.TempDir()), t.TempDir()
 	url, gets := counted(t, from)
-	to, err := Open(dir, 0)
+	to, err := openWithCache(dir, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ const addedBytes = 2 << 20
 // withEarlierVersion returns a node that has fetched an earlier version of large() from the master, over a slow link.
 func (l *lan) withEarlierVersion(name string, master *node) *node {
 	n := l.node(name)
-	n.UseChunks()
+	n.loadBases(CachedBases)
 
 	old := slices.Concat(large()[addedBytes/2:chunkBytes], large()[chunkBytes+addedBytes/2:])
 	newMeteredLink(l.t).fetch(l.t, n.Store, master.name, old)

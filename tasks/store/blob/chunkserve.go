@@ -30,10 +30,8 @@ var chunkMethods = map[string]string{
 	fileChunksPath: http.MethodPost,
 }
 
-// ServeChunks answers a request of a chunked transfer. ending is the part of the URL path after the
-// hash. The caller decides whether to compress the response. A damaged blob is treated as missing,
-// and is not repaired.
-func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending string) {
+// serveChunks implements Replica.ServeChunks.
+func (s *Store) serveChunks(w http.ResponseWriter, r *http.Request, hash, ending string) {
 	if chunkMethods[ending] != r.Method {
 		http.Error(w, "want GET of outline or files, or POST of ranges or filechunks", http.StatusNotFound)
 		return

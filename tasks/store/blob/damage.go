@@ -46,21 +46,6 @@ type damageError struct{}
 func (damageError) Error() string   { return ErrDamaged.Error() + "; hint: run its job again" }
 func (damageError) Unwrap() []error { return []error{ErrDamaged, ErrNotFound} }
 
-// SetRepair sets a function that replaces a damaged blob by calling Put. The store then keeps a
-// damaged blob and its holds until the blob is replaced or DropDamaged is called. SetRepair must be
-// called before the store is used.
-func (s *Store) SetRepair(repair func(hash string) error) { s.repair = repair }
-
-// GetUnrepaired opens a blob like Get, but returns ErrCorrupt for a damaged blob instead of calling
-// the function set by SetRepair.
-func (s *Store) GetUnrepaired(hash string) (*os.File, int64, error) {
-	f, e, err := s.open(hash, trustTime)
-	if err != nil {
-		return nil, 0, err
-	}
-	return f, e.size, nil
-}
-
 // get opens and verifies a blob. If the blob is damaged and a repair function is set, get calls it
 // and tries again.
 func (s *Store) get(hash string, trust time.Duration) (*os.File, *entry, error) {
@@ -188,34 +173,6 @@ func (s *Store) missing(hash string) error {
 		return damageError{}
 	}
 	return notFound(hash)
-}
-
-// Damaged returns the hashes of the blobs that wait for repair.
-func (s *Store) Damaged() (hashes []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for hash := range s.damaged {
-		if e := s.blobs[hash]; e != nil && e.damaged {
-			hashes = append(hashes, hash)
-		}
-	}
-	return hashes
-}
-
-// DropDamaged removes a blob that is waiting for repair, along with its holds. It reports whether
-// there was such a blob.
-func (s *Store) DropDamaged(hash string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	e := s.blobs[hash]
-	if e == nil || !e.damaged || s.closed() {
-		return false
-	}
-
-	s.dropDamagedLocked(hash, e)
-	s.removeLaterLocked(e.path)
-	return true
 }
 
 // checkSum checks a blob for damage using only the checksum in its marks, which is much faster than

@@ -56,10 +56,10 @@ func TestGetRejectsBlobThatWasDamagedAfterPut(t *testing.T) {
 func TestRepairedBlobKeepsItsHolds(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
 	b := noise(1000)
-	s.SetRepair(func(string) error {
+	s.repair = func(string) error {
 		mustPut(t, s, b)
 		return nil
-	})
+	}
 	hash := mustPut(t, s, b)
 	if err := s.Hold(hash); err != nil {
 		t.Fatal(err)

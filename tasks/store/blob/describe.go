@@ -67,7 +67,7 @@ type stagedDigest struct {
 }
 
 // hashStaged returns the hash of a staged blob, or zero after an error. It records the hash for
-// CacheResult, unless a process that outlived its task could still write to the file.
+// Cache.AddResult, unless a process that outlived its task could still write to the file.
 func (s *Store) hashStaged(ctx context.Context, e *entry) listing.Sum {
 	f, err := os.Open(e.path)
 	if err != nil {

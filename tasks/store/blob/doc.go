@@ -44,7 +44,7 @@
 //
 // A stored blob is checked again before use if its file's size or times have changed, or if the
 // last check is over a minute old. Fetch downloads a damaged blob again, and Put replaces it.
-// Otherwise it is repaired (SetRepair) or removed (ErrDamaged).
+// Otherwise it is repaired (Config.Repair) or removed (ErrDamaged).
 //
 // A machine crash can damage blobs, so blobs left by a previous agent are hashed before their first
 // use. A staged blob has no hash, so a caller may hold it after a restart only if it had called
@@ -62,7 +62,7 @@
 //     (Kin). It finds equal files by their hashes, and compares the chunks of a changed file with those
 //     of the file at the same path. Those chunks come from package chunk, and are unrelated to marks.
 //   - A broken download reconnects by itself, and a later call can resume it (download.go).
-//   - If the disk is full, an incoming blob asks for space (SetRoom), and continues if it gets
+//   - If the disk is full, an incoming blob asks for space (Config.MakeRoom), and continues if it gets
 //     some.
 //
 // # Retention
@@ -73,14 +73,14 @@
 //   - A blob from Put is removed once nobody holds it and it is older than Grace, so blobs that no
 //     task uses don't pile up. Withdraw cancels a Put, and with it that wait.
 //   - A task's output file is removed as soon as its last holder calls Discard.
-//   - A staged blob is removed when it is released. CacheResult keeps its contents in the cache.
-//   - A blob from KeepTemp is held for FreshTime, and then becomes part of the cache.
+//   - A staged blob is removed when it is released. Cache.AddResult keeps its contents in the cache.
+//   - A blob from Temp.Keep is held for FreshTime, and then becomes part of the cache.
 //   - A blob from Leave is protected until it is fetched or superseded, and then becomes part of
 //     the cache. It has neither a hash nor a checksum, so it outlasts a reboot only if it was
 //     synced (leftovers.go).
 //   - A fetched blob stays in the cache for the next Fetch. Package budget evicts the least
-//     recently used blobs that nobody holds. PutCached adds a blob to this cache, and PutRetained
-//     does so when the blob's job has ended.
+//     recently used blobs that nobody holds. Images.PutLayer adds a blob to this cache, and a
+//     Retained blob enters it when its job has ended.
 //   - A cached blob that only old versions of a project use is removed early (DropSuperseded).
 //
 // A user may delete the directory at any time. The Store recreates it, and Fetch repeats its
@@ -93,12 +93,12 @@
 //	DIR/HASH-N-program-cached  a fetched file of a snapshot
 //	DIR/staged-NAME            a staged blob
 //	DIR/marks-NAME             the marks of a staged blob, after Sync
-//	DIR/temp-HASH              the label of a blob from KeepTemp
+//	DIR/temp-HASH              the label of a blob from Temp.Keep
 //	DIR/leftovers-SET          the description of the blobs from Leave whose names start with SET
 //	DIR/incoming-NAME-N        an incomplete download of the blob with this hash or name
 //	DIR/incoming-N             any other incomplete blob; Open removes it
 //	DIR-families.json          the members of each family (Kin)
 //	DIR-versions.json          the blobs that each project's jobs have used (NoteVersion)
 //	DIR-senders.json           the speed of the slow links
-//	DIR-bases/HASH             a base kept by KeepBases
+//	DIR-bases/HASH             a base of KeptBases
 package blob

@@ -50,7 +50,7 @@ func TestFetchContinuesAtTheLastGoodChunk(t *testing.T) {
 			time.Sleep(Grace + time.Second)
 		}, 0},
 		{"not after the space was needed", func(t *testing.T, n *node) {
-			if freed := n.Shrink(1); freed != 2*chunkBytes {
+			if freed := n.Disk.Shrink(1); freed != 2*chunkBytes {
 				t.Errorf("Shrink = %d, want the two chunks", freed)
 			}
 		}, 0},
@@ -58,7 +58,7 @@ func TestFetchContinuesAtTheLastGoodChunk(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			withMaster(t, func(t *testing.T, l *lan, master *node) {
 				worker := interrupt(t, l, master)
-				if hashes := worker.Hashes(); len(hashes) > 0 {
+				if hashes := worker.Replica.Hashes(); len(hashes) > 0 {
 					t.Errorf("Hashes = %q, want no incomplete blob", hashes)
 				}
 				c.meanwhile(t, worker)

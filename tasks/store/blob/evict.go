@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -134,9 +135,9 @@ func (s *Store) trim() {
 }
 
 // EvictWhenUnused removes blobs or trees from the cache as soon as nobody holds them. It ends their
-// FreshTime, and keeps those from PutRetained from entering the cache.
-func (s *Store) EvictWhenUnused(names []string) {
-	s.eachOf(s.blobsOfAll(names), func(hash string, e *entry) {
+// FreshTime, and keeps Retained ones from entering the cache.
+func (c Cache) EvictWhenUnused(names []string) {
+	c.s.eachOf(c.s.blobsOfAll(names), func(hash string, e *entry) {
 		e.isRetained = false
 		if !e.cached {
 			return
@@ -146,7 +147,7 @@ func (s *Store) EvictWhenUnused(names []string) {
 		e.freshHolds = 0
 		e.evictions++
 		e.isEvicted = true
-		s.holdLocked(hash, e, -fresh)
+		c.s.holdLocked(hash, e, -fresh)
 	})
 }
 
@@ -156,4 +157,25 @@ func (s *Store) removeEvictedLocked(hash string, e *entry) {
 	}
 	s.dropLocked(hash, e)
 	s.removeLaterLocked(e.path)
+}
+
+// Evict removes a fetched blob from the cache unless it is held, and also any partial download of
+// it. For a tree, it removes what the last download has added. Call Settle to wait until the space
+// is free.
+func (c Cache) Evict(name string) {
+	s := c.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	hashes := []string{name}
+	if t := s.trees[name]; t != nil {
+		hashes = append(slices.Clip(t.added), t.manifest().Hash)
+	}
+
+	for _, hash := range hashes {
+		if e := s.blobs[hash]; e != nil && e.cached && e.holds == 0 {
+			s.expireLocked(hash, e)
+		}
+		s.expireLocked(incoming+hash, s.blobs[incoming+hash])
+	}
 }

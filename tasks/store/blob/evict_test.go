@@ -48,7 +48,7 @@ func TestFetchRepeatsADownloadThatIsDeleted(t *testing.T) {
 
 func TestRunKeepsAMovedInputAboveTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := Open(t.TempDir(), 0)
+		s, err := openWithCache(t.TempDir(), 0)
 		if err != nil {
 			t.Fatal(err)
 		}

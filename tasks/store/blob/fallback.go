@@ -2,10 +2,6 @@ package blob
 
 import "github.com/scagent/scagent/tasks/observe/fallback"
 
-// SetFallbacks sets the log in which the store records why it downloaded a whole blob instead of
-// only the differences. It must be called before the store is used.
-func (s *Store) SetFallbacks(l *fallback.Log) { s.fallbacks = l }
-
 // obstacle records why a download could not reuse data from stored blobs.
 type obstacle struct {
 	reason fallback.Reason

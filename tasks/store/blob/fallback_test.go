@@ -40,7 +40,7 @@ func TestWholeBlobHasOneReason(t *testing.T) {
 
 			var lines strings.Builder
 			log := fallback.New(slog.New(slog.NewTextHandler(&lines, &slog.HandlerOptions{Level: slog.LevelDebug})))
-			to.SetFallbacks(log)
+			to.fallbacks = log
 			l.fetch(t, to, "a", edited(similar, "new"))
 
 			for reason, count := range log.Counts() {

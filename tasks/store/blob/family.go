@@ -17,7 +17,7 @@ const (
 	maxFamilies = 64
 	maxMembers  = 1024 // per family
 
-	// OwnFamily is the family of the blobs stored with PutRetained.
+	// OwnFamily is the family of the blobs that were put as Retained.
 	OwnFamily = "own"
 
 	// familiesFile is appended to the store's directory path to name the file that lists the
@@ -37,7 +37,7 @@ type Member struct {
 // because the request reveals what they contain.
 //
 // With the zero Kin, the relatives are the blobs that came from the same host. A store with
-// KeepBases uses all its bases in place of any family.
+// KeptBases uses all its bases in place of any family.
 type Kin struct {
 	// Family names a group of related blobs, such as the versions of one user's project. The new
 	// blob is added to it. Its members are not held.
@@ -52,20 +52,12 @@ type Kin struct {
 
 func (k *Kin) familyFor(host string) string { return cmp.Or(k.Family, "host "+host) }
 
-// UseChunks lets downloads use their relatives (see Kin), by making the store remember families and
-// the speed of slow links. It must be called before the store is used.
-func (s *Store) UseChunks() {
-	s.senders = loadSenders(s.dir + sendersFile)
-	s.families = loadFamilies(s.dir + familiesFile)
-	s.versions = loadVersions(s.dir + versionsFile)
-}
+// Relate adds a staged blob to a family, once Cache.AddResult has supplied its hash.
+func (c Cache) Relate(family string, m Member) {
+	c.s.mu.Lock()
+	defer c.s.mu.Unlock()
 
-// Relate adds a staged blob to a family, once CacheResult has supplied its hash.
-func (s *Store) Relate(family string, m Member) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if e := s.blobs[m.Hash]; e != nil {
+	if e := c.s.blobs[m.Hash]; e != nil {
 		e.kin = &Kin{Family: family, Name: m.Name}
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 func openFuzzed(t testing.TB) *Store {
 	t.Helper()
-	s, err := Open(t.TempDir(), 1<<20)
+	s, err := openWithCache(t.TempDir(), 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func openFuzzed(t testing.TB) *Store {
 func FuzzServe(f *testing.F) {
 	s := openFuzzed(f)
 	content := strings.Repeat("0123456789", 100)
-	hash, _, err := s.Put(f.Context(), strings.NewReader(content), 1<<20)
+	hash, _, err := s.Put(f.Context(), strings.NewReader(content), 1<<20, PutOptions{})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func FuzzFetch(f *testing.F) {
 		dir := t.TempDir()
 		defer bounds.Check(t)()
 		synctest.Test(t, func(t *testing.T) {
-			s, err := Open(dir, 1<<20)
+			s, err := openWithCache(dir, 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,15 +1,12 @@
 package blob
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Grace is how long a newly stored blob is kept even if nobody holds it.
@@ -91,18 +88,6 @@ func (s *Store) Has(hash string) bool {
 	return s.blobs[hash] != nil || t != nil && s.isCompleteLocked(t)
 }
 
-// IsPinned reports whether the store has a blob or tree that it can't evict at present.
-func (s *Store) IsPinned(hash string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if t := s.trees[hash]; t != nil {
-		return t.holds > 0
-	}
-	e := s.blobs[hash]
-	return e != nil && e.unused == nil
-}
-
 // SizeOf returns the size of a blob or tree, or 0 if the store lacks it.
 func (s *Store) SizeOf(hash string) int64 {
 	if t := s.treeOf(hash); t != nil {
@@ -122,7 +107,7 @@ func (s *Store) isCached(e *entry) bool {
 
 // each calls do under the lock for each stored blob that a name stands for.
 func (s *Store) each(name string, do func(hash string, e *entry)) {
-	s.eachOf(s.BlobsOf(name), do)
+	s.eachOf(s.blobsOf(name), do)
 }
 
 func (s *Store) eachOf(hashes []string, do func(hash string, e *entry)) {
@@ -143,28 +128,8 @@ func (s *Store) lookup(key string) *entry {
 	return s.blobs[key]
 }
 
-// Hashes returns the hashes of all blobs.
-func (s *Store) Hashes() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(s.blobs)), isPart)
-}
-
 // isPart reports whether a key of Store.blobs refers to the partial file of a broken download.
 func isPart(key string) bool { return strings.HasPrefix(key, incoming) }
-
-// SetHolds sets a blob's hold count to n. It is for cleaning up after holders that ended without
-// calling Release.
-func (s *Store) SetHolds(hash string, n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if filetree.IsManifestName(hash) { // the caller also sets the holds of the members
-		delete(s.trees, filetree.TreeName(hash))
-	}
-	if e := s.blobs[hash]; e != nil {
-		s.holdLocked(hash, e, n-e.holds)
-	}
-}
 
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
 // again. A retained or temporary blob moves to the cache instead.
@@ -205,14 +170,10 @@ func (s *Store) Withdraw(hash string) {
 	})
 }
 
-// ForgetPuts lets Discard remove a blob at once, as it does after Open. Release still waits for
-// Grace.
-func (s *Store) ForgetPuts(hash string) { s.each(hash, func(_ string, e *entry) { e.puts = 0 }) }
-
 // Discard releases a blob that no task will use again. Unlike Release, it removes the blob at once,
 // unless it is in the cache, or others hold it or have put it within Grace.
 func (s *Store) Discard(hash string) {
-	hashes := s.BlobsOf(hash)
+	hashes := s.blobsOf(hash)
 	s.Release(hash)
 
 	s.eachOf(hashes, func(hash string, e *entry) {
@@ -242,15 +203,6 @@ func (s *Store) removeQueued() {
 		s.removing = s.removing[len(paths):]
 	}
 	s.removed.Broadcast()
-}
-
-// Settle waits until the files of all removed blobs are gone and their space is free.
-func (s *Store) Settle() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for len(s.removing) > 0 || s.trimming {
-		s.removed.Wait()
-	}
 }
 
 func (s *Store) remove(paths ...string) {

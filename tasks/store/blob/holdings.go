@@ -14,7 +14,8 @@ import (
 // Inventory returns the keys of cached blobs: first the ones in use, and then the most recently
 // used. The argument most limits their number. It leaves out blobs below holdings.MinBytes, and the
 // files of snapshots.
-func (s *Store) Inventory(most int) (keys []holdings.Key) {
+func (c Cache) Inventory(most int) (keys []holdings.Key) {
+	s := c.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -39,11 +40,12 @@ func (s *Store) Inventory(most int) (keys []holdings.Key) {
 	return keys
 }
 
-// CacheResult adds a staged blob to the cache, under the hash that its receiver has computed. Unless this store has
+// AddResult adds a staged blob to the cache, under the hash that its receiver has computed. Unless this store has
 // computed the same hash, the blob is compared with it before its first use. So the receiver need not be trusted, and a
 // result that nobody uses is never read.
 // A file system without hard links caches nothing.
-func (s *Store) CacheResult(name, hash string) {
+func (c Cache) AddResult(name, hash string) {
+	s := c.s
 	s.mu.Lock()
 	result := s.blobs[name]
 	isWanted := result != nil && result.staged && s.lacksLocked(hash)

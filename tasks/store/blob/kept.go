@@ -17,7 +17,7 @@ const (
 	basesDir     = "-bases"
 	maxKeptBases = 1 << 14
 
-	// BaseTime is how long a base kept by KeepBases may remain after its blob was removed.
+	// BaseTime is how long a base of KeptBases may remain after its blob was removed.
 	BaseTime = time.Hour
 )
 
@@ -37,18 +37,9 @@ type keptBase struct {
 	seen   time.Time // when the store was last known to have the blob, or when it was opened
 }
 
-// KeepBases takes the place of UseChunks in a store that has no cache, such as a keeper's. The
-// store keeps a hard link to each blob that came with Kin.OnAnyLink, and to each blob of at least
-// 128 KiB that came over a slow link (under 30 MB/s), until TrimBases or Shrink removes it.
-// These bases are used for downloads from any sender, so all senders must be allowed to read each
-// other's blobs.
-//
-// A keeper keeps a base for an hour after its blob is released. Its bases take at most 10 GiB and a
-// tenth of the free space, and are removed first when the disk is full.
-func (s *Store) KeepBases() {
-	s.senders = loadSenders(s.dir + sendersFile)
-	k := &keptBases{dir: s.dir + basesDir}
-	s.kept = k
+// loadKeptBases lists the bases that an earlier store has left in dir.
+func loadKeptBases(dir string) *keptBases {
+	k := &keptBases{dir: dir}
 
 	files, _ := os.ReadDir(k.dir) // it may not exist
 	written := map[string]time.Time{}
@@ -60,16 +51,14 @@ func (s *Store) KeepBases() {
 		}
 	}
 	slices.SortFunc(k.bases, func(a, b keptBase) int { return written[a.Hash].Compare(written[b.Hash]) })
+	return k
 }
 
-// HasBases reports whether KeepBases has kept a blob.
-func (s *Store) HasBases() bool { return len(s.kept.members()) > 0 }
-
-// TrimBases removes the oldest bases kept by KeepBases until the rest take at most limit bytes. It
+// TrimBases removes the oldest bases of KeptBases until the rest take at most limit bytes. It
 // also removes bases whose blobs have been gone for BaseTime. It returns the bytes freed. A base
 // takes no space of its own while the store has its blob.
-func (s *Store) TrimBases(limit int64) (freed int64) {
-	k := s.kept
+func (r Replica) TrimBases(limit int64) (freed int64) {
+	k := r.s.kept
 	if k == nil {
 		return 0
 	}
@@ -80,7 +69,7 @@ func (s *Store) TrimBases(limit int64) (freed int64) {
 	var staying []keptBase
 	var total int64
 	for _, b := range slices.Backward(k.bases) {
-		hasBlob := s.Has(b.Hash)
+		hasBlob := r.s.Has(b.Hash)
 		if hasBlob {
 			b.seen = time.Now()
 		}

@@ -34,6 +34,9 @@ var currentBoot = sync.OnceValue(func() string {
 	return cmp.Or(strings.TrimSpace(string(id)), unknownBoot)
 })
 
+// Failures keeps the changes of failed tasks.
+type Failures struct{ s *Store }
+
 // Leftovers describes the changes that a failed attempt leaves in the cache (package leftover).
 // Those of a project's newest job are protected (budget.Protect), and the others are ordinary cache
 // entries.
@@ -73,7 +76,8 @@ type leftoverSet struct {
 //
 // Leave doesn't read the file, unless it is on another file system. The set is synced in the
 // background once the attempt has ended, and is lost if the machine crashes before that.
-func (s *Store) Leave(ctx context.Context, l *Leftovers, path, name string) (tasks.Content, error) {
+func (f Failures) Leave(ctx context.Context, l *Leftovers, path, name string) (tasks.Content, error) {
+	s := f.s
 	if s.closed() {
 		return tasks.Content{}, ErrClosed
 	}
@@ -224,7 +228,8 @@ func (s *Store) releaseLeftovers(set *leftoverSet) {
 }
 
 // Unprotect turns the blobs of a set into ordinary cache entries, because they have been fetched.
-func (s *Store) Unprotect(id leftover.Set) {
+func (f Failures) Unprotect(id leftover.Set) {
+	s := f.s
 	s.mu.Lock()
 	set := s.leftovers[id]
 	if set == nil || set.endProtect == nil {
@@ -239,12 +244,10 @@ func (s *Store) Unprotect(id leftover.Set) {
 	end()
 }
 
-// FreeProtected is budget.Budget.FreeProtected, for callers to whom Shrink has given nothing.
-func (s *Store) FreeProtected(n int64) (freed int64) { return s.budget.FreeProtected(n) }
-
-// RemoveLeftovers removes what the earlier attempts of a task have left, and waits until the space
+// Remove removes what the earlier attempts of a task have left, and waits until the space
 // is free.
-func (s *Store) RemoveLeftovers(task tasks.ID) {
+func (f Failures) Remove(task tasks.ID) {
+	s := f.s
 	var sets []leftover.Set
 	var blobs []string
 
@@ -258,7 +261,7 @@ func (s *Store) RemoveLeftovers(task tasks.ID) {
 	s.mu.Unlock()
 
 	for _, id := range sets {
-		s.Unprotect(id)
+		s.Failures.Unprotect(id)
 	}
 	for _, blob := range blobs {
 		evictable{s}.Remove(blob)

@@ -29,7 +29,7 @@ func inLeftoverBench(t *testing.T, cfg budget.Config, test func(*testing.T, *lef
 
 		open := func() {
 			var err error
-			if b.Store, err = OpenWithBudget(cfg.Dir, budget.New(cfg)); err != nil {
+			if b.Store, err = Open(Config{Dir: cfg.Dir, Budget: budget.New(cfg)}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -58,7 +58,7 @@ func (b *leftoverBench) fail(project string, names ...string) *Leftovers {
 		os.WriteFile(path, make([]byte, 4<<10), 0o644) // Leave fails too
 		before, _ := os.Stat(path)
 
-		c, err := b.Leave(ctx, l, path, name)
+		c, err := b.Failures.Leave(ctx, l, path, name)
 		if err != nil {
 			b.t.Fatal(err)
 		}
@@ -92,7 +92,7 @@ func TestNewestLeftoversOfEachProjectIgnoreTheLimit(t *testing.T) {
 		b.fail("p", "d1", "d2")
 		b.want("after a newer job", "b1", "b2", "d1", "d2")
 
-		b.Unprotect(other.Set)
+		b.Failures.Unprotect(other.Set)
 		b.want("after a fetch", "d1", "d2")
 
 		time.Sleep(time.Hour)
@@ -107,7 +107,7 @@ func TestProtectedLeftoversAreEvictedLast(t *testing.T) {
 	inLeftoverBench(t, budget.Config{Bytes: 1 << 20}, func(t *testing.T, b *leftoverBench, _ func()) {
 		b.fail("p", "old")
 		b.fail("q", "new")
-		b.Unprotect(b.fail("r", "fetched").Set)
+		b.Failures.Unprotect(b.fail("r", "fetched").Set)
 
 		b.budget.MakeRoom(1 << 20)
 		b.want("after making room once", "new", "old")
@@ -151,7 +151,7 @@ func TestProtectionOfLeftoversSurvivesRestart(t *testing.T) {
 func TestNextAttemptRemovesLeftovers(t *testing.T) {
 	inLeftoverBench(t, budget.Config{Bytes: 1 << 20}, func(t *testing.T, b *leftoverBench, _ func()) {
 		b.fail("p", "a")
-		b.RemoveLeftovers(b.fail("q", "b").Task)
+		b.Failures.Remove(b.fail("q", "b").Task)
 		b.want("at the next attempt", "a")
 	})
 }

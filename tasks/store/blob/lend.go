@@ -9,15 +9,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// A blob from KeepTemp may be the only copy, so its file is never moved to a task. If the disk has
+// A blob from Temp.Keep may be the only copy, so its file is never moved to a task. If the disk has
 // no space for a copy, one task borrows the file through a hard link. If the task changes it, the
 // blob is treated as damaged.
 
 var errLent = fmt.Errorf("%w: another task is using the file, and there is no space for a copy", ErrFull)
 
-// UseTemp opens and holds a stored blob for the attempt in ctx, like Fetch, but never downloads it.
-// A blob from KeepTemp is kept until after that attempt has ended, even if the disk is full.
-func (s *Store) UseTemp(ctx context.Context, hash string) (*Held, error) {
+// Use opens and holds a stored blob for the attempt in ctx, like Fetch, but never downloads it.
+// A blob from Temp.Keep is kept until after that attempt has ended, even if the disk is full.
+func (t Temp) Use(ctx context.Context, hash string) (*Held, error) {
+	s := t.s
 	f, e, err := s.get(hash, trustOfSender) // hashes a blob of a previous agent
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func (s *Store) UseTemp(ctx context.Context, hash string) (*Held, error) {
 		return nil, err
 	}
 
-	release := s.HoldTemp(map[string]bool{hash: true})
+	release := s.Temp.Pin(map[string]bool{hash: true})
 	budget.ReleaseAtEnd(ctx, func() {
 		s.refresh(hash)
 		release()
@@ -45,7 +46,7 @@ func (s *Store) UseTemp(ctx context.Context, hash string) (*Held, error) {
 	return h, nil
 }
 
-// refresh holds a blob from KeepTemp for another FreshTime if its previous FreshTime has ended. A
+// refresh holds a blob from Temp.Keep for another FreshTime if its previous FreshTime has ended. A
 // full disk ends that period early.
 func (s *Store) refresh(hash string) {
 	s.mu.Lock()
@@ -55,7 +56,7 @@ func (s *Store) refresh(hash string) {
 	}
 }
 
-// lend hard-links a blob from KeepTemp to path, unless the blob has another reader. It reports
+// lend hard-links a blob from Temp.Keep to path, unless the blob has another reader. It reports
 // whether it did.
 func (h *Held) lend(path string) bool {
 	h.s.mu.Lock()

@@ -16,7 +16,7 @@ func TestTempBlobIsLentToOneTaskOnAFullDisk(t *testing.T) {
 			s, hash := storeWithTemp(t)
 			s.freeBytes = func(string) int64 { return 0 }
 			ctx, attempt := s.budget.Begin(t.Context(), budget.RunID{})
-			h, err := s.UseTemp(ctx, hash)
+			h, err := s.Temp.Use(ctx, hash)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -26,7 +26,7 @@ func TestTempBlobIsLentToOneTaskOnAFullDisk(t *testing.T) {
 				t.Fatalf("MoveTo = false, %v", err)
 			}
 			h.Close()
-			if _, err := s.UseTemp(t.Context(), hash); !errors.Is(err, ErrFull) {
+			if _, err := s.Temp.Use(t.Context(), hash); !errors.Is(err, ErrFull) {
 				t.Errorf("a second task gets %v, want ErrFull", err)
 			}
 
@@ -35,7 +35,7 @@ func TestTempBlobIsLentToOneTaskOnAFullDisk(t *testing.T) {
 			attempt.MakeRoom()
 			attempt.End()
 
-			if h, err = s.UseTemp(t.Context(), hash); err == nil {
+			if h, err = s.Temp.Use(t.Context(), hash); err == nil {
 				err = h.Verify()
 				h.Close()
 			}

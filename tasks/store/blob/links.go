@@ -14,7 +14,7 @@ import (
 // PutLinked stores a file that a client has hard-linked into the Store's directory under name. It
 // works like Put, but moves the file instead of copying it.
 func (s *Store) PutLinked(ctx context.Context, name string) (hash string, size int64, err error) {
-	return s.putLinked(ctx, filepath.Join(s.dir, name), &entry{verified: true, puts: 1})
+	return s.putLinked(ctx, filepath.Join(s.dir, name), newEntry(ForGrace))
 }
 
 // TakeStaged has the effect of Download for a blob that this Store has staged. It hard-links the
@@ -28,12 +28,12 @@ func (s *Store) TakeStaged(ctx context.Context, r Request, limit int64) (hash st
 
 	link := filepath.Join(s.dir, incoming+rand.Text())
 	if !r.IsValue || os.Link(f.Name(), link) != nil {
-		return s.Take(ctx, f, limit)
+		return s.put(ctx, f, limit, newEntry(WhileHeld))
 	}
 
 	defer os.Remove(link)
 
-	e := &entry{verified: true, holds: 1}
+	e := newEntry(WhileHeld)
 	if r.SkipsHash {
 		e.likeName = unhashedPrefix
 	}

@@ -31,7 +31,7 @@ func (h *Held) MoveTo(path string) (bool, error) {
 
 // Surrender moves a downloaded blob that has no other user to path, which must not exist, and
 // reports whether it did. The cache keeps no copy. So if the disk is too small for both the cached
-// input and the task's copy, each task downloads the input again. A blob from KeepTemp is
+// input and the task's copy, each task downloads the input again. A blob from Temp.Keep is
 // hard-linked instead of moved.
 func (h *Held) Surrender(path string) (bool, error) {
 	if lent := h.lend(path); lent {

@@ -22,15 +22,16 @@ type promises struct {
 
 // Promise waits until the disk has space for files that the caller is about to receive, in addition
 // to the space promised to other callers. The caller must call done after the transfer. Promise
-// returns ErrFull if the files alone don't fit, even after the function set by SetRoom has freed
+// returns ErrFull if the files alone don't fit, even after Config.MakeRoom has freed
 // space.
 //
 // The reported free space doesn't reflect quotas. If probe is true, Promise therefore also
 // allocates the space for a moment.
-func (s *Store) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
+func (d Disk) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
+	s := d.s
 	for {
 		n := s.missingBytes(files)
-		free := s.FreeDiskBytes()
+		free := s.Disk.FreeBytes()
 
 		fits := n <= free
 		if fits && probe {
@@ -69,13 +70,13 @@ func (s *Store) missingBytes(files []*tasks.Content) (n int64) {
 	return n
 }
 
-// FreeDiskBytes returns the free space on the store's disk, or math.MaxInt64 if that is unknown.
-func (s *Store) FreeDiskBytes() int64 {
-	if err := fulldisk.Check(s.dir); err != nil {
+// FreeBytes returns the free space on the store's disk, or math.MaxInt64 if that is unknown.
+func (d Disk) FreeBytes() int64 {
+	if err := fulldisk.Check(d.s.dir); err != nil {
 		return 0
 	}
 
-	u, err := disk.Usage(s.dir)
+	u, err := disk.Usage(d.s.dir)
 	if err != nil || u.Total == 0 {
 		return math.MaxInt64
 	}

@@ -12,15 +12,15 @@ import (
 func TestTransfersThatFitOnlyAloneTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openWithChunks(t, t.TempDir())
-		file := &tasks.Content{Size: s.FreeDiskBytes() / 10 * 7}
+		file := &tasks.Content{Size: s.Disk.FreeBytes() / 10 * 7}
 
-		if _, err := s.Promise(t.Context(), []*tasks.Content{file, file}, false); !errors.Is(err, ErrFull) {
+		if _, err := s.Disk.Promise(t.Context(), []*tasks.Content{file, file}, false); !errors.Is(err, ErrFull) {
 			t.Errorf("Promise of more than the free space = %v, want ErrFull", err)
 		}
 
 		began := time.Now()
 		for range 2 {
-			done, err := s.Promise(t.Context(), []*tasks.Content{file}, false)
+			done, err := s.Disk.Promise(t.Context(), []*tasks.Content{file}, false)
 			if err != nil {
 				t.Fatal(err)
 			}

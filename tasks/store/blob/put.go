@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Blobs are copied in pieces. A second goroutine hashes them, and is at most maxQueuedPieces behind.
@@ -29,25 +30,47 @@ const reserveBytes = 16 << 20
 // pieces is the pool of buffers for readPiece.
 var pieces = sync.Pool{New: func() any { return new([]byte) }}
 
-// Put stores up to limit bytes from r as a blob, and returns its hash and size. The blob isn't
-// held, so it is removed after Grace unless somebody holds it. Withdraw cancels a Put.
+// Keep says for how long Put keeps a blob.
+type Keep uint8
+
+const (
+	// ForGrace removes the blob after Grace, unless somebody holds it. Withdraw cancels such a Put.
+	ForGrace Keep = iota
+	// Retained is like ForGrace, for a file that later jobs may send again. Instead of being removed,
+	// it enters the cache, where it stays only until the agent restarts.
+	Retained
+	// WhileHeld holds the blob once, for its only user. Discard removes it without waiting for Grace.
+	WhileHeld
+	// Cached holds a copy of another node's blob once. After that, it stays in the cache.
+	Cached
+)
+
+// PutOptions are the choices for one Put.
+type PutOptions struct {
+	Keep Keep
+}
+
+// Put stores up to limit bytes from r as a blob, and returns its name and size.
 //
-// Put returns ErrTooLarge, ErrFull, ErrClosed, an error from r, or the cause of ctx, which it
+// It returns ErrTooLarge, ErrFull, ErrClosed, an error from r, or the cause of ctx, which it
 // checks between reads.
-func (s *Store) Put(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
-	return s.put(ctx, r, limit, &entry{verified: true, puts: 1})
+func (s *Store) Put(ctx context.Context, r io.Reader, limit int64, o PutOptions) (hash string, size int64, err error) {
+	hash, size, err = s.put(ctx, r, limit, newEntry(o.Keep))
+	if err == nil && o.Keep == Retained {
+		s.families.add(OwnFamily, Member{Hash: hash})
+	}
+	return hash, size, err
 }
 
-// Take stores a blob like Put, for a caller that is its only user. It also holds the blob once, and
-// Discard then removes it without waiting for Grace.
-func (s *Store) Take(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
-	return s.put(ctx, r, limit, &entry{verified: true, holds: 1})
-}
-
-// TakeCached stores a copy of another node's blob and holds it once, like Take. Once released, the
-// blob stays in the cache.
-func (s *Store) TakeCached(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
-	return s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1})
+// newEntry returns the entry for a blob that this store is about to read in full.
+func newEntry(keep Keep) *entry {
+	e := &entry{verified: true, isRetained: keep == Retained, cached: keep == Cached}
+	if keep == ForGrace || keep == Retained {
+		e.puts = 1
+	} else {
+		e.holds = 1
+	}
+	return e
 }
 
 func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (hash string, size int64, err error) {
@@ -276,4 +299,43 @@ func (in *inbound) discard() {
 	if in.path != "" {
 		os.Remove(in.path) // if this fails, the next Open removes it
 	}
+}
+
+// PutAgain has the effect of a Put with Retained on a blob or tree that the store still has, so the caller
+// needn't supply the data again. It returns the same errors as Get.
+func (s *Store) PutAgain(name string) (size int64, err error) {
+	hashes := s.blobsOf(name)
+	for _, hash := range hashes {
+		f, _, err := s.Get(hash)
+		if err != nil {
+			return 0, err
+		}
+		f.Close()
+	}
+
+	size = s.SizeOf(name)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, hash := range hashes {
+		if e := s.blobs[hash]; e == nil || !e.verified || e.staged {
+			return 0, notFound(hash)
+		}
+	}
+	for _, hash := range hashes {
+		s.mergeLocked(hash, s.blobs[hash], &entry{isRetained: true, puts: 1})
+	}
+
+	s.families.add(OwnFamily, Member{Hash: hashes[len(hashes)-1]})
+	return size, nil
+}
+
+// newWriteback returns a writeback for the incoming file if the store expects the blob to be
+// synced, and nil otherwise.
+func (in *inbound) newWriteback() *fsutil.Writeback {
+	if !in.original || !in.s.expectsSync {
+		return nil
+	}
+	return &fsutil.Writeback{Start: in.s.startWriting, File: in.f}
 }

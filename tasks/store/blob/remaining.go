@@ -12,7 +12,7 @@ import (
 const maxReadAhead = 16 << 20
 
 // Sized returns a reader that tells Put and Take the size of its data. On a full disk, they then
-// ask the function set by SetRoom for exactly the space that they need. A size below 1 means that it
+// ask Config.MakeRoom for exactly the space that they need. A size below 1 means that it
 // is unknown.
 func Sized(r io.Reader, size int64) io.Reader { return &putReader{r: r, size: size} }
 

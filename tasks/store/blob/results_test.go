@@ -56,7 +56,7 @@ func TestCachedResultIsHashedOnce(t *testing.T) {
 					hash, _ = filetree.SumOf(bytes.NewReader(data[1:]))
 				}
 
-				l.from.CacheResult(staged, hash)
+				l.from.Cache.AddResult(staged, hash)
 				if e := l.from.lookup(hash); e.verified != isHonest {
 					t.Errorf("verified = %t, want %t", e.verified, isHonest)
 				}
@@ -73,7 +73,7 @@ func TestCachedResultThatChangedAfterItsHashIsNotUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		l.from.CacheResult(staged, hash)
+		l.from.Cache.AddResult(staged, hash)
 		if h, err := l.from.fetchFrom(t.Context(), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(data)), nil); err == nil {
 			h.Close()
 			t.Error("Fetch has returned the changed file")

@@ -8,13 +8,10 @@ import (
 	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
-// SetRoom sets a function that frees disk space. When the disk is full, the Store calls it with the
-// number of bytes that the rest of the blob needs, and retries the write if it returns true. If the
-// Store can't find out where the blob ends, it asks for all that the size limit still allows.
-// SetRoom must be called before the Store is used.
-func (s *Store) SetRoom(makeRoom func(bytes int64) bool) { s.makeRoom = makeRoom }
+// Disk manages the free space of the store's disk.
+type Disk struct{ s *Store }
 
-// roomFor asks the function of SetRoom to free n bytes, and reports whether it freed some space.
+// roomFor asks Config.MakeRoom to free n bytes, and reports whether it freed some space.
 func (s *Store) roomFor(n int64) bool {
 	return s.makeRoom != nil && s.makeRoom(n)
 }
@@ -41,12 +38,13 @@ func (s *Store) makeFile(size int64, create func() error) error {
 }
 
 // Shrink tries to free n bytes, and returns how many it freed. It first removes all bases kept by
-// KeepBases. Until it has freed enough, it then removes unused entries from all of the budget's
+// KeptBases. Until it has freed enough, it then removes unused entries from all of the budget's
 // caches, the least recently used first, and then the leftovers of broken transfers and the staged
 // blobs that nobody holds. If all that frees nothing, it removes the files that only a Snapshot is
 // keeping. Call Settle to wait until the space is free.
-func (s *Store) Shrink(n int64) (freed int64) {
-	freed = s.TrimBases(0)
+func (d Disk) Shrink(n int64) (freed int64) {
+	s := d.s
+	freed = s.Replica.TrimBases(0)
 	freed += s.budget.Shrink(n)
 
 	s.mu.Lock()
@@ -96,4 +94,17 @@ func (in *inbound) needs(b []byte, limit int64) int64 {
 		return limit
 	}
 	return int64(len(b)) + n
+}
+
+// FreeProtected is budget.Budget.FreeProtected, for callers to whom Shrink has given nothing.
+func (d Disk) FreeProtected(n int64) (freed int64) { return d.s.budget.FreeProtected(n) }
+
+// Settle waits until the files of all removed blobs are gone and their space is free.
+func (d Disk) Settle() {
+	s := d.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.removing) > 0 || s.trimming {
+		s.removed.Wait()
+	}
 }

@@ -28,7 +28,7 @@ func TestPutContinuesWhenSpaceIsFreed(t *testing.T) {
 				return f, err
 			}
 			asked := 0
-			s.SetRoom(func(n int64) bool {
+			s.makeRoom = func(n int64) bool {
 				if asked++; n != 3*pieceBytes {
 					t.Errorf("it asks for %d bytes, want %d", n, 3*pieceBytes)
 				}
@@ -47,9 +47,9 @@ func TestPutContinuesWhenSpaceIsFreed(t *testing.T) {
 				}
 				real.Close()
 				return true
-			})
+			}
 			b := noise(3 * pieceBytes)
-			if _, _, err := s.Put(t.Context(), bytes.NewReader(b), 1<<30); !errors.Is(err, c.want) || asked != 1 {
+			if _, _, err := s.Put(t.Context(), bytes.NewReader(b), 1<<30, PutOptions{}); !errors.Is(err, c.want) || asked != 1 {
 				t.Fatalf("Put = %v after it asked %d times for room, want %v after once", err, asked, c.want)
 			}
 			if c.made {
@@ -64,7 +64,7 @@ func TestPutContinuesWhenSpaceIsFreed(t *testing.T) {
 func TestPutKeepsNoReservedSpace(t *testing.T) {
 	const size = reserveBytes + 1
 	s := mustOpen(t, t.TempDir())
-	if _, _, err := s.Put(t.Context(), io.LimitReader(endless{}, size), 1<<30); err != nil {
+	if _, _, err := s.Put(t.Context(), io.LimitReader(endless{}, size), 1<<30, PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	var st syscall.Stat_t

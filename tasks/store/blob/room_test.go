@@ -38,7 +38,7 @@ func TestDiscardRemovesABlobUnlessOthersNeedIt(t *testing.T) {
 		defer s.Close()
 		take := func(b []byte) {
 			t.Helper()
-			if hash, _, err := s.Take(t.Context(), bytes.NewReader(b), 1000); err != nil || hash != sum(b) {
+			if hash, _, err := s.Put(t.Context(), bytes.NewReader(b), 1000, PutOptions{Keep: WhileHeld}); err != nil || hash != sum(b) {
 				t.Fatalf("Take = %s, %v", hash, err)
 			}
 		}
@@ -80,14 +80,14 @@ func TestShrinkRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	if err := s.Hold(sum(all[0])); err != nil {
 		t.Fatal(err)
 	}
-	if freed := s.Shrink(1); freed != 8192 {
+	if freed := s.Disk.Shrink(1); freed != 8192 {
 		t.Errorf("Shrink(1) = %d, want the 8192 bytes of the oldest that nobody holds", freed)
 	}
-	s.Settle()
+	s.Disk.Settle()
 	if n := files(t, s); n != 2 {
 		t.Errorf("%d files are left, want 2", n)
 	}
-	if freed := s.Shrink(1 << 30); freed != 12288 {
+	if freed := s.Disk.Shrink(1 << 30); freed != 12288 {
 		t.Errorf("Shrink of all = %d, want 12288", freed)
 	}
 	mustHave(t, s, all[0])

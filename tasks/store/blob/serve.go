@@ -41,7 +41,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
 	if dir, ending := path.Split(r.URL.Path); chunkMethods["/"+ending] != "" && tasks.IsHash(path.Base(dir)) {
-		s.ServeChunks(w, r, path.Base(dir), "/"+ending)
+		s.serveChunks(w, r, path.Base(dir), "/"+ending)
 		return
 	}
 

@@ -11,7 +11,7 @@ import (
 
 // Snapshot keeps the files of blobs on disk while they are copied, even if the blobs are removed. It covers each blob
 // that is in use at any time from Store.Snapshot to Seal. It leaves out the unused part of the cache, except for the
-// blobs from KeepTemp.
+// blobs from Temp.Keep.
 type Snapshot struct {
 	s *Store
 

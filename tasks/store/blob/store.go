@@ -52,7 +52,17 @@ var (
 
 // Store keeps blobs in a directory, which no other Store may use. It is safe for concurrent
 // use.
+//
+// Its own methods store, hold and transfer blobs. Each of its exported fields has the methods for one
+// further topic.
 type Store struct {
+	Cache    Cache
+	Disk     Disk
+	Temp     Temp
+	Failures Failures
+	Images   Images
+	Replica  Replica
+
 	promised promises // has its own lock
 
 	dir    string
@@ -61,8 +71,8 @@ type Store struct {
 	// create creates a temporary file, and unlink removes a file. Tests replace them.
 	create   func(dir, pattern string) (*os.File, error)
 	unlink   func(path string) error
-	makeRoom func(bytes int64) bool  // set by SetRoom; nil if no space can be freed
-	repair   func(hash string) error // set by SetRepair; nil if damaged blobs are removed
+	makeRoom func(bytes int64) bool  // see Config; may be nil
+	repair   func(hash string) error // see Config; may be nil
 
 	freeBytes func(dir string) int64  // tests replace it
 	syncFile  func(path string) error // tests replace it
@@ -70,17 +80,17 @@ type Store struct {
 
 	links squeeze.Links // compression state of the links to senders
 
-	fallbacks *fallback.Log // nil without SetFallbacks
+	fallbacks *fallback.Log // may be nil
 
 	lostTrials sync.Map // lostTrial by host
 
-	senders  *senders         // nil without UseChunks or KeepBases
-	families *families        // nil without UseChunks
-	versions *projectVersions // nil without UseChunks
-	kept     *keptBases       // nil without KeepBases
+	senders  *senders         // nil with NoBases
+	families *families        // nil without CachedBases
+	versions *projectVersions // nil without CachedBases
+	kept     *keptBases       // nil without KeptBases
 	indexes  indexes
 
-	expectsSync  atomic.Bool                   // set by ExpectSync
+	expectsSync  bool
 	startWriting func(f *os.File, at, n int64) // nil except in tests; see fsutil.Writeback
 
 	// mu guards the fields below. Except in Open, lend and breakSnapshotsLocked, it is not held over I/O.
@@ -124,7 +134,7 @@ type entry struct {
 	source   string                 // constant; the host from which this Store's Fetch downloaded it, or empty
 	marks    func() ([]byte, error) // returns the marks; may be nil until the blob is verified
 	passed   bool                   // a reader without a hold has opened the file, so no task may change it
-	damaged  bool                   // it is waiting for the function set by SetRepair to replace it
+	damaged  bool                   // it is waiting for Config.Repair to replace it
 
 	kind    budget.Kind // the kind of a cached blob; empty means budget.Input
 	label   string      // set by SetLabel, for the list of cache entries
@@ -136,11 +146,11 @@ type entry struct {
 	leftovers *leftoverSet // constant; nil unless it came from Leave
 
 	likeName   string // before commit: if not empty, the blob gets this kind of name instead of its hash
-	isRetained bool   // it came from PutRetained, and enters the cache when it expires
+	isRetained bool   // it was put as Retained, and enters the cache when it expires
 
-	cachedAs string // the hash that CacheResult has given to a staged blob, or empty
+	cachedAs string // the hash that Cache.AddResult has given to a staged blob, or empty
 
-	pins       int  // how many of the holds are from HoldTemp
+	pins       int  // how many of the holds are from Temp.Pin
 	freshHolds int  // how many of the holds end after FreshTime
 	lent       bool // lend gave a task a hard link to the file
 	wasLinked  bool // a task has had a hard link and may have changed the file, so the store won't vouch for it
@@ -159,25 +169,28 @@ type entry struct {
 	hashed    comparison // guarded by verifying; the last comparison that confirmed the hash
 }
 
-// Open returns the Store of a directory, which it creates if needed with mode 0700. The fetched blobs that nobody holds
-// take at most cacheBytes. A negative cacheBytes stands for the default of package budget.
-func Open(dir string, cacheBytes int64) (*Store, error) {
-	return OpenWithBudget(dir, budget.New(budget.Config{Dir: dir, Bytes: cacheBytes}))
-}
+// Open returns the Store of a directory.
+func Open(cfg Config) (*Store, error) {
+	b := cfg.Budget
+	if b == nil {
+		b = budget.New(budget.Config{Dir: cfg.Dir})
+	}
 
-// OpenWithBudget opens a Store like Open, but its cache shares the budget b with other caches.
-func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s := &Store{
-		dir:       dir,
-		grace:     Grace,
-		budget:    b,
-		create:    os.CreateTemp,
-		unlink:    os.Remove,
-		blobs:     make(map[string]*entry),
-		trees:     make(map[string]*tree),
-		fetching:  make(map[string]*transfer),
-		damaged:   make(map[string]bool),
-		leftovers: make(map[leftover.Set]*leftoverSet),
+		dir:         cfg.Dir,
+		grace:       Grace,
+		budget:      b,
+		makeRoom:    cfg.MakeRoom,
+		repair:      cfg.Repair,
+		fallbacks:   cfg.Fallbacks,
+		expectsSync: cfg.ExpectsSync,
+		create:      os.CreateTemp,
+		unlink:      os.Remove,
+		blobs:       make(map[string]*entry),
+		trees:       make(map[string]*tree),
+		fetching:    make(map[string]*transfer),
+		damaged:     make(map[string]bool),
+		leftovers:   make(map[leftover.Set]*leftoverSet),
 	}
 	s.freeBytes = freeBytes
 	s.syncFile = syncPath
@@ -185,11 +198,19 @@ func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 
+	s.Cache = Cache{s}
+	s.Disk = Disk{s}
+	s.Temp = Temp{s}
+	s.Failures = Failures{s}
+	s.Images = Images{s}
+	s.Replica = Replica{s}
+	s.loadBases(cfg.Bases)
+
 	s.mu.Lock()
 	err := s.loadLocked()
 	s.mu.Unlock()
 	s.protectLoaded()
-	s.Settle()
+	s.Disk.Settle()
 	if err != nil {
 		s.stop()
 		return nil, fmt.Errorf("blob store: %w", err)
@@ -302,7 +323,7 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 
 	s.wg.Wait()
-	s.Settle()
+	s.Disk.Settle()
 	s.senders.close()
 	s.families.close()
 	s.versions.close()

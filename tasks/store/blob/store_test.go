@@ -16,11 +16,18 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/budget"
 )
+
+// openWithCache opens a store whose cache has the given size.
+func openWithCache(dir string, cacheBytes int64) (*Store, error) {
+	return Open(Config{Dir: dir, Budget: budget.New(budget.Config{Dir: dir, Bytes: cacheBytes})})
+}
 
 func mustOpen(t *testing.T, dir string) *Store {
 	t.Helper()
-	s, err := Open(dir, 1<<30)
+	s, err := openWithCache(dir, 1<<30)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +37,7 @@ func mustOpen(t *testing.T, dir string) *Store {
 
 func mustPut(t *testing.T, s *Store, b []byte) string {
 	t.Helper()
-	hash, size, err := s.Put(t.Context(), bytes.NewReader(b), int64(len(b)))
+	hash, size, err := s.Put(t.Context(), bytes.NewReader(b), int64(len(b)), PutOptions{})
 	if err != nil || hash != sum(b) || size != int64(len(b)) {
 		t.Fatalf("Put of %d bytes = %s, %d, %v, want %s", len(b), hash, size, err, sum(b))
 	}
@@ -66,7 +73,7 @@ func noise(n int) []byte {
 // files returns the number of files in the directory, after all removals.
 func files(t *testing.T, s *Store) int {
 	t.Helper()
-	s.Settle()
+	s.Disk.Settle()
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +132,7 @@ func TestFailedPutLeavesNothing(t *testing.T) {
 		{"context", ended, bytes.NewReader(big), 1 << 30, broken},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if _, _, err := s.Put(c.ctx, c.r, c.limit); !errors.Is(err, c.want) {
+			if _, _, err := s.Put(c.ctx, c.r, c.limit, PutOptions{}); !errors.Is(err, c.want) {
 				t.Errorf("Put = %v, want %v", err, c.want)
 			}
 			if n := files(t, s); n != 0 {
@@ -151,7 +158,7 @@ func TestPutOnAFullDiskLeavesNothing(t *testing.T) {
 		return os.OpenFile(name, os.O_RDWR, 0)
 	}
 	for _, n := range []int{1, 5 * pieceBytes} {
-		_, _, err := s.Put(t.Context(), bytes.NewReader(noise(n)), 1<<30)
+		_, _, err := s.Put(t.Context(), bytes.NewReader(noise(n)), 1<<30, PutOptions{})
 		if !errors.Is(err, ErrFull) || err.Error() != "the disk of the blob store is full: "+s.dir+"; hint: free some space on that disk" {
 			t.Errorf("Put of %d bytes = %v, want ErrFull", n, err)
 		}
@@ -168,7 +175,7 @@ func TestConcurrentPutsOfEqualDataStoreOneBlob(t *testing.T) {
 	for range 8 {
 		wg.Go(func() {
 			for range 5 {
-				if hash, _, err := s.Put(t.Context(), bytes.NewReader(b), 1<<30); err != nil || hash != sum(b) {
+				if hash, _, err := s.Put(t.Context(), bytes.NewReader(b), 1<<30, PutOptions{}); err != nil || hash != sum(b) {
 					t.Errorf("Put = %s, %v", hash, err)
 				}
 				f, _, err := s.Get(sum(b))
@@ -243,7 +250,7 @@ func TestBlobExpiresUnlessHeld(t *testing.T) {
 		if err := errors.Join(s.Close(), s.Close()); err != nil {
 			t.Error(err)
 		}
-		if _, _, err := s.Put(t.Context(), strings.NewReader("x"), 1); !errors.Is(err, ErrClosed) {
+		if _, _, err := s.Put(t.Context(), strings.NewReader("x"), 1, PutOptions{}); !errors.Is(err, ErrClosed) {
 			t.Errorf("Put after Close = %v", err)
 		}
 		time.Sleep(10 * Grace)
@@ -316,7 +323,7 @@ func TestFilesAreRemovedOneAtATime(t *testing.T) {
 		for size := range 10 {
 			s.Expire(mustPut(t, s, noise(100+size)))
 		}
-		s.Settle()
+		s.Disk.Settle()
 		if took, n := time.Since(begin), files(t, s); took != 10*time.Second || n != 0 {
 			t.Errorf("after %s, %d files are left; want none after 10s", took, n)
 		}
@@ -394,7 +401,7 @@ func TestOpenOfAFileFails(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s, err := Open(file, 0); err == nil {
+	if s, err := openWithCache(file, 0); err == nil {
 		s.Close()
 		t.Error("Open of a file = nil")
 	}
@@ -403,7 +410,7 @@ func TestOpenOfAFileFails(t *testing.T) {
 func BenchmarkPut(b *testing.B) {
 	for name, n := range map[string]int{"4KiB": 4 << 10, "64MiB": 64 << 20} {
 		b.Run("payload="+name, func(b *testing.B) {
-			s, err := Open(b.TempDir(), 0)
+			s, err := openWithCache(b.TempDir(), 0)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -412,7 +419,7 @@ func BenchmarkPut(b *testing.B) {
 			b.SetBytes(int64(n))
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, _, err := s.Put(b.Context(), bytes.NewReader(data), int64(n)); err != nil {
+				if _, _, err := s.Put(b.Context(), bytes.NewReader(data), int64(n), PutOptions{}); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -421,12 +428,12 @@ func BenchmarkPut(b *testing.B) {
 }
 
 func TestSyncOfAMissingBlobFails(t *testing.T) {
-	s, err := Open(t.TempDir(), 0)
+	s, err := openWithCache(t.TempDir(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	hash, _, err := s.Put(t.Context(), strings.NewReader("x"), 10)
+	hash, _, err := s.Put(t.Context(), strings.NewReader("x"), 10, PutOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

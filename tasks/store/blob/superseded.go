@@ -51,9 +51,10 @@ func (v *projectVersions) close() {
 }
 
 // NoteVersion records the blobs of a project's job that has just ended, so that a later job can
-// supersede them. An output may be the name of a staged blob, for which CacheResult was called.
-// Without UseChunks, it does nothing.
-func (s *Store) NoteVersion(j versions.Job) {
+// supersede them. An output may be the name of a staged blob, for which Cache.AddResult was called.
+// Without CachedBases, it does nothing.
+func (c Cache) NoteVersion(j versions.Job) {
+	s := c.s
 	if s.versions == nil {
 		return
 	}
@@ -69,7 +70,7 @@ func (s *Store) NoteVersion(j versions.Job) {
 
 func (s *Store) blobsOfAll(names []string) (hashes []string) {
 	for _, name := range names {
-		hashes = append(hashes, s.BlobsOf(name)...)
+		hashes = append(hashes, s.blobsOf(name)...)
 	}
 	return hashes
 }
@@ -90,11 +91,11 @@ func (s *Store) hashesOf(names []string) (hashes []string) {
 	return hashes
 }
 
-// EndUploads records that the job for which a client called PutRetained or PutAgain has no further
-// use for these blobs. DropSuperseded may then remove them within Grace, unless another client has
+// EndUploads records that the job for which a client has put these blobs as Retained has no further
+// use for them. DropSuperseded may then remove them within Grace, unless another client has
 // put them too.
-func (s *Store) EndUploads(hashes []string) {
-	s.eachOf(s.blobsOfAll(hashes), func(_ string, e *entry) {
+func (c Cache) EndUploads(hashes []string) {
+	c.s.eachOf(c.s.blobsOfAll(hashes), func(_ string, e *entry) {
 		if e.isRetained && e.puts > 0 {
 			e.puts--
 		}
@@ -103,7 +104,8 @@ func (s *Store) EndUploads(hashes []string) {
 
 // DropSuperseded removes the cached and retained blobs that j supersedes, unless they are in use.
 // NoteVersion must have been called for j. It doesn't block: the files are removed in the background.
-func (s *Store) DropSuperseded(j versions.Job) {
+func (c Cache) DropSuperseded(j versions.Job) {
+	s := c.s
 	if s.versions == nil {
 		return
 	}

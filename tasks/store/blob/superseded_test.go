@@ -25,31 +25,31 @@ func TestDropSupersededKeepsBlobsInUse(t *testing.T) {
 		}, true},
 		"temporary file": {func(s *Store, dir string) error {
 			path := filepath.Join(dir, "temp")
-			os.WriteFile(path, old, 0o600) // KeepTemp fails too
-			_, _, err := s.KeepTemp(s.ctx, path)
+			os.WriteFile(path, old, 0o600) // Temp.Keep fails too
+			_, _, err := s.Temp.Keep(s.ctx, path)
 			return err
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
-				s, err := Open(filepath.Join(dir, "blobs"), 1<<20)
+				s, err := openWithCache(filepath.Join(dir, "blobs"), 1<<20)
 				if err != nil {
 					t.Fatal(err)
 				}
 				defer s.Close()
-				s.UseChunks()
+				s.loadBases(CachedBases)
 
 				runJob := func(input []byte) {
-					hash, size, err := s.PutRetained(t.Context(), bytes.NewReader(input), 100)
+					hash, size, err := s.Put(t.Context(), bytes.NewReader(input), 100, PutOptions{Keep: Retained})
 					if err != nil {
 						t.Fatal(err)
 					}
 
 					j := versions.Job{Project: "p", SentAt: time.Now(), Began: time.Now(), Bytes: size, Inputs: []string{hash}}
-					s.NoteVersion(j)
-					s.EndUploads(j.Inputs)
-					s.DropSuperseded(j)
+					s.Cache.NoteVersion(j)
+					s.Cache.EndUploads(j.Inputs)
+					s.Cache.DropSuperseded(j)
 				}
 
 				runJob(old)

@@ -17,7 +17,7 @@ func (s *Store) Sync(hash string) error {
 	if s.treeOf(hash) != nil {
 		var syncs errgroup.Group
 		syncs.SetLimit(maxTreeSyncs)
-		for _, hash := range s.BlobsOf(hash) {
+		for _, hash := range s.blobsOf(hash) {
 			syncs.Go(func() error { return s.Sync(hash) })
 		}
 		return syncs.Wait()

@@ -14,18 +14,22 @@ import (
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// FreshTime is how long a blob from KeepTemp is held after it is stored and after Open, unless the
-// disk is full. This gives its users time to call HoldTemp.
+// Temp manages the files of -out-temp and the values of calls, whose only copy may be in the cache.
+type Temp struct{ s *Store }
+
+// FreshTime is how long a blob from Temp.Keep is held after it is stored and after Open, unless the
+// disk is full. This gives its users time to call Temp.Pin.
 const FreshTime = 2 * time.Minute
 
-// tempMarker, followed by a hash, names the file that marks a blob from KeepTemp and contains its
+// tempMarker, followed by a hash, names the file that marks a blob from Temp.Keep and contains its
 // label. The blob itself has the usual file name, so that earlier versions manage it as part of
 // their cache.
 const tempMarker = "temp-"
 
-// KeepTemp adds a regular file to the cache as the only copy of a blob, which stays until it is evicted. It moves the
+// Keep adds a regular file to the cache as the only copy of a blob, which stays until it is evicted. It moves the
 // file if it can.
-func (s *Store) KeepTemp(ctx context.Context, path string) (hash string, size int64, err error) {
+func (t Temp) Keep(ctx context.Context, path string) (hash string, size int64, err error) {
+	s := t.s
 	hash, size, err = s.adopt(ctx, path, &entry{verified: true, cached: true, holds: 1, kind: budget.Temp})
 	if err != nil {
 		return "", 0, err
@@ -100,7 +104,7 @@ func (s *Store) putFile(ctx context.Context, path string, size int64, e *entry) 
 
 func (s *Store) tempMarkerOf(hash string) string { return filepath.Join(s.dir, tempMarker+hash) }
 
-// markTempLocked marks e as a temporary file (see KeepTemp), and holds it for FreshTime.
+// markTempLocked marks e as a temporary file (see Temp.Keep), and holds it for FreshTime.
 func (s *Store) markTempLocked(hash string, e *entry) {
 	s.holdLocked(hash, e, 1) // first, because the kind changes diskBytes
 	e.kind = budget.Temp
@@ -142,8 +146,9 @@ func (s *Store) loadTempMarkersLocked(files []fs.DirEntry) {
 	}
 }
 
-// HoldTemp holds every blob from KeepTemp whose hash is in hashes, until release is called.
-func (s *Store) HoldTemp(hashes map[string]bool) (release func()) {
+// Pin holds every blob from Temp.Keep whose hash is in hashes, until release is called.
+func (t Temp) Pin(hashes map[string]bool) (release func()) {
+	s := t.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -158,13 +163,13 @@ func (s *Store) HoldTemp(hashes map[string]bool) (release func()) {
 	return func() { s.unpin(held) }
 }
 
-// HoldsTemp reports whether any blob from KeepTemp is still within its FreshTime, or is held by
-// HoldTemp.
-func (s *Store) HoldsTemp() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// IsAnyHeld reports whether any blob from Temp.Keep is still within its FreshTime, or is held by
+// Temp.Pin.
+func (t Temp) IsAnyHeld() bool {
+	t.s.mu.Lock()
+	defer t.s.mu.Unlock()
 
-	for _, e := range s.blobs {
+	for _, e := range t.s.blobs {
 		if e.freshHolds > 0 || e.pins > 0 {
 			return true
 		}
@@ -172,7 +177,7 @@ func (s *Store) HoldsTemp() bool {
 	return false
 }
 
-// unpin undoes one HoldTemp of each entry, unless that was removed with its holds.
+// unpin undoes one Temp.Pin of each entry, unless that was removed with its holds.
 func (s *Store) unpin(held map[string]*entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

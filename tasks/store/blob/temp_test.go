@@ -12,7 +12,7 @@ import (
 // storeWithTemp returns a store that has taken a file with the text "part".
 func storeWithTemp(t *testing.T) (s *Store, hash string) {
 	t.Helper()
-	s, err := Open(t.TempDir(), 1<<20)
+	s, err := openWithCache(t.TempDir(), 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func storeWithTemp(t *testing.T) (s *Store, hash string) {
 	if err := os.WriteFile(path, []byte("part"), 0o400); err != nil {
 		t.Fatal(err)
 	}
-	if hash, _, err = s.KeepTemp(t.Context(), path); err != nil {
+	if hash, _, err = s.Temp.Keep(t.Context(), path); err != nil {
 		t.Fatal(err)
 	}
 	return s, hash
@@ -31,7 +31,7 @@ func storeWithTemp(t *testing.T) (s *Store, hash string) {
 func TestTempBlobOutlastsAPutOfTheSameBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hash := storeWithTemp(t)
-		if _, _, err := s.Put(t.Context(), strings.NewReader("part"), 4); err != nil {
+		if _, _, err := s.Put(t.Context(), strings.NewReader("part"), 4, PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
 
@@ -45,14 +45,14 @@ func TestTempBlobOutlastsAPutOfTheSameBytes(t *testing.T) {
 func TestFreshTempBlobGivesWayToAFullDiskUnlessItIsHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hash := storeWithTemp(t)
-		s.Shrink(1)
+		s.Disk.Shrink(1)
 		if left, _ := os.ReadDir(s.dir); s.Has(hash) || len(left) > 0 {
 			t.Errorf("Shrink has left the blob, or the files %v", left)
 		}
 
 		s, hash = storeWithTemp(t)
-		s.HoldTemp(map[string]bool{hash: true})
-		s.Shrink(1)
+		s.Temp.Pin(map[string]bool{hash: true})
+		s.Disk.Shrink(1)
 		if !s.Has(hash) {
 			t.Error("Shrink has removed a held blob")
 		}
@@ -62,7 +62,7 @@ func TestFreshTempBlobGivesWayToAFullDiskUnlessItIsHeld(t *testing.T) {
 func TestTempBlobCountsItsBlockAndItsMarker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hash := storeWithTemp(t)
-		s.SetLabel(hash, "part")
+		s.Cache.SetLabel(hash, "part")
 		time.Sleep(2 * FreshTime)
 
 		cache := evictable{s}

@@ -78,9 +78,8 @@ func (s *Store) forgetTreeLocked(name string) {
 	}
 }
 
-// BlobsOf returns the blobs that a name stands for. For a tree, those are its members and then its
-// manifest. Any other name stands for itself.
-func (s *Store) BlobsOf(name string) (hashes []string) {
+// blobsOf implements Replica.BlobsOf.
+func (s *Store) blobsOf(name string) (hashes []string) {
 	t := s.treeOf(name)
 	if t == nil {
 		return []string{name}
@@ -144,7 +143,7 @@ func (s *Store) releaseTreeLocked(name string, t *tree) {
 	s.forgetTreeLocked(name)
 }
 
-// PutManifest stores a manifest like PutRetained, and returns the name and size of its tree. The
+// PutManifest stores a manifest like a Put with Retained, and returns the name and size of its tree. The
 // caller must have put each member, and Withdraw of the tree cancels those calls too. An invalid
 // manifest gives filetree.ErrBad, and a missing member ErrNotFound.
 func (s *Store) PutManifest(ctx context.Context, encoded []byte) (name string, size int64, err error) {
@@ -275,7 +274,7 @@ func (s *Store) newTree(t *tree, openHere openFunc) *Tree {
 
 // missingTree returns the error for an incomplete tree, which tells whether a blob of it was damaged.
 func (s *Store) missingTree(name string) error {
-	for _, hash := range append(s.BlobsOf(name), filetree.ManifestName(name)) {
+	for _, hash := range append(s.blobsOf(name), filetree.ManifestName(name)) {
 		if err := s.missing(hash); errors.Is(err, ErrDamaged) {
 			return err
 		}

@@ -195,7 +195,7 @@ func (s *Store) reportTree(t *transfer, name string, report Report) {
 
 	if report != nil && !s.closed() {
 		t.size = size
-		t.arrivedInMembers = func() int64 { return s.Arrived(name) }
+		t.arrivedInMembers = func() int64 { return s.Cache.Arrived(name) }
 		s.wg.Go(func() { s.keepReporting(t, report) })
 	}
 }

@@ -54,7 +54,7 @@ func (d directory) put(t *testing.T, s *Store) (name string, tree []byte) {
 	w, m := filetree.NewWriter(&plain), filetree.NewManifestWriter()
 
 	for i, files := range d {
-		hash, size, err := s.PutRetained(t.Context(), bytes.NewReader(slices.Concat(files...)), 1<<30)
+		hash, size, err := s.Put(t.Context(), bytes.NewReader(slices.Concat(files...)), 1<<30, PutOptions{Keep: Retained})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -220,8 +220,8 @@ func TestEvictingATreeSparesWhatOthersUse(t *testing.T) {
 		s.Hold(used)
 		s.Withdraw(used)
 		s.Withdraw(secret)
-		s.EvictWhenUnused([]string{secret})
-		s.Settle()
+		s.Cache.EvictWhenUnused([]string{secret})
+		s.Disk.Settle()
 
 		files, _ := filepath.Glob(filepath.Join(s.dir, "*"))
 		for _, file := range files {
@@ -254,7 +254,7 @@ func TestTreeSurvivesCrashesAndEvictions(t *testing.T) {
 
 			for step := range 12 {
 				l.fetch(t, to, "a", d)
-				to.Settle()
+				to.Disk.Settle()
 				if held := to.Stats().Held; held > 0 {
 					t.Fatalf("seed %d, step %d: %d blobs are still held", seed, step, held)
 				}
@@ -274,7 +274,7 @@ func TestTreeSurvivesCrashesAndEvictions(t *testing.T) {
 				case 3:
 					os.WriteFile(file, make([]byte, len(data)), 0o600)
 				case 4:
-					to.Shrink(int64(random.IntN(400_000)))
+					to.Disk.Shrink(int64(random.IntN(400_000)))
 				}
 
 				time.Sleep(2 * trustTime)
@@ -296,7 +296,7 @@ func TestDamagedPackOfAJobIsReported(t *testing.T) {
 		name, _ := newDirectory().put(t, s)
 		s.Hold(name)
 
-		pack := s.lookup(s.BlobsOf(name)[1])
+		pack := s.lookup(s.blobsOf(name)[1])
 		os.WriteFile(pack.path, make([]byte, pack.size), 0o600)
 		time.Sleep(2 * trustTime)
 
@@ -317,7 +317,7 @@ func TestEvictingAPrefetchedTreeSparesTheEarlierVersion(t *testing.T) {
 		next := d.with(0, 0, []byte("new"))
 		l.fetch(t, to, "a", next)
 		name, _ := next.put(t, l.from)
-		to.Evict(name)
+		to.Cache.Evict(name)
 
 		if after := to.Stats(); after.Bytes != before.Bytes {
 			t.Errorf("the store has %d bytes, want the %d of the first version", after.Bytes, before.Bytes)

@@ -41,10 +41,11 @@ func (s *Store) trustUnhashed(e *entry) {
 	e.marks = sync.OnceValues(func() ([]byte, error) { return s.marksOf(e.path) })
 }
 
-// KeepUnhashed stores size bytes from r as a temporary file like KeepTemp, under a name from
+// KeepUnhashed stores size bytes from r as a temporary file like Temp.Keep, under a name from
 // NewUnhashedName. It doesn't try to free space on a full disk, because the budget would wait for
 // the process that writes r to end.
-func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
+func (t Temp) KeepUnhashed(name string, r io.Reader, size int64) error {
+	s := t.s
 	f, err := s.create(s.dir, incoming)
 	if err != nil {
 		return s.writeError(err)
@@ -60,7 +61,7 @@ func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
 		return fmt.Errorf("%w: expected %d bytes, got %d", ErrCorrupt, size, in.sums.size)
 	}
 
-	if _, err := in.commit(name, &entry{verified: true, cached: true, holds: 1}); err != nil {
+	if _, err := in.commit(name, newEntry(Cached)); err != nil {
 		return err
 	}
 	defer s.Release(name)

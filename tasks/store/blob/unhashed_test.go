@@ -13,7 +13,7 @@ import (
 func keepUnhashed(t *testing.T, s *Store, data []byte) string {
 	t.Helper()
 	name := NewUnhashedName()
-	if err := s.KeepUnhashed(name, bytes.NewReader(data), int64(len(data))); err != nil {
+	if err := s.Temp.KeepUnhashed(name, bytes.NewReader(data), int64(len(data))); err != nil {
 		t.Fatalf("KeepUnhashed = %v", err)
 	}
 	return name
@@ -61,7 +61,7 @@ func TestUnhashedBlobIsComparedWithItsChecksums(t *testing.T) {
 func TestIncompleteUnhashedBlobIsNotStored(t *testing.T) {
 	withMaster(t, func(t *testing.T, _ *lan, holder *node) {
 		name := NewUnhashedName()
-		if err := holder.KeepUnhashed(name, strings.NewReader("half"), 8); err == nil || holder.Has(name) {
+		if err := holder.Temp.KeepUnhashed(name, strings.NewReader("half"), 8); err == nil || holder.Has(name) {
 			t.Errorf("KeepUnhashed = %v, and Has = %t; want an error and no blob", err, holder.Has(name))
 		}
 	})
@@ -82,7 +82,7 @@ func TestOnlyReceivedUnhashedBlobOutlastsRestart(t *testing.T) {
 		kept := keepUnhashed(t, master.Store, noise(100))
 		master.Store.Close()
 
-		next, err := Open(master.dir, 1<<30)
+		next, err := openWithCache(master.dir, 1<<30)
 		if err != nil {
 			t.Fatal(err)
 		}

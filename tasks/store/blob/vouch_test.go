@@ -62,7 +62,7 @@ func TestOnlyTrustedSenderSparesTheHash(t *testing.T) {
 		}, ErrCorrupt},
 		"a task has had the file": {func(l *lan, master *node) {
 			l.trust("master")
-			h, _ := master.UseTemp(l.t.Context(), sum(large()))
+			h, _ := master.Temp.Use(l.t.Context(), sum(large()))
 			h.LinkTo(l.t.TempDir() + "/link")
 			h.Close()
 		}, ErrDamaged},

@@ -23,7 +23,7 @@ func TestDiskWritesABlobWhileItArrives(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := mustOpen(t, t.TempDir())
 				if c.expectsSync {
-					s.ExpectSync()
+					s.expectsSync = true
 				}
 
 				var started []int64
@@ -36,7 +36,7 @@ func TestDiskWritesABlobWhileItArrives(t *testing.T) {
 				r, w := io.Pipe()
 				done := make(chan error)
 				go func() {
-					_, _, err := s.Put(t.Context(), r, 1<<30)
+					_, _, err := s.Put(t.Context(), r, 1<<30, PutOptions{})
 					done <- err
 				}()
 

@@ -35,13 +35,13 @@ type Process interface {
 // Files is the store to which values are written out.
 type Files interface {
 	KeepUnhashed(name string, r io.Reader, size int64) error
-	FreeDiskBytes() int64
 }
 
 // Table tracks which of a worker's processes has each value in memory. It is safe for concurrent
 // use.
 type Table struct {
-	files Files
+	files     Files
+	freeBytes func() int64
 
 	mu     sync.Mutex // guards the maps; it is not held over I/O
 	values map[string]*value
@@ -54,19 +54,20 @@ type value struct {
 	leaves  sync.Once // ensures that only one Take or WriteOut gets the value
 }
 
-// NewTable returns an empty table.
-func NewTable(files Files) *Table {
+// NewTable returns an empty table. freeBytes returns the free space on the disk of files.
+func NewTable(files Files, freeBytes func() int64) *Table {
 	return &Table{
-		files:  files,
-		values: map[string]*value{},
-		bytes:  map[Process]int64{},
+		files:     files,
+		freeBytes: freeBytes,
+		values:    map[string]*value{},
+		bytes:     map[Process]int64{},
 	}
 }
 
 // FreeBytes returns the size of the largest value that p may keep in memory now. The limit also
 // depends on the free disk space, because all values may have to be written out.
 func (t *Table) FreeBytes(p Process) int64 {
-	onDisk := t.files.FreeDiskBytes() / 2 // running tasks need the other half
+	onDisk := t.freeBytes() / 2 // running tasks need the other half
 
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -36,7 +36,7 @@ func newFilled() (*Table, *fakeProcess, *fakeFiles) {
 	files := &fakeFiles{free: 1 << 40}
 	p := &fakeProcess{}
 
-	table := NewTable(files)
+	table := NewTable(files, files.FreeDiskBytes)
 	for _, name := range []string{"a", "b", "c"} {
 		table.Add(name, 1, p)
 	}

@@ -91,7 +91,7 @@ func NewDurable(t testing.TB, run Run) *Backend {
 
 func newBackend(t testing.TB, run Run, j master.Journal) *Backend {
 	t.Helper()
-	store, err := blob.Open(t.TempDir(), 0)
+	store, err := blob.Open(blob.Config{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -284,7 +284,7 @@ func (b *Backend) Leave(context.Context) error {
 
 // PutBlob stores content in Store.
 func (b *Backend) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	return b.Store.Put(ctx, r, 1<<40)
+	return b.Store.Put(ctx, r, 1<<40, blob.PutOptions{})
 }
 
 // DropBlob cancels one PutBlob.

@@ -14,7 +14,7 @@ import (
 // keptFailures is how many of a project's failed foreground jobs keep their inputs for a retry.
 const keptFailures = 3
 
-// Versions removes the old versions of projects from the cache. *blob.Store implements it, and
+// Versions removes the old versions of projects from the cache. blob.Cache implements it, and
 // describes the methods.
 type Versions interface {
 	NoteVersion(versions.Job)

@@ -17,7 +17,7 @@ const (
 
 // limitLocked returns how many bytes of disk space the prefetched inputs may use.
 func (f *Fetcher) limitLocked(freeBytes int64) int64 {
-	return min(f.cache.CacheBytes()/cacheDivisor, (freeBytes+f.aheadBytes)/diskDivisor)
+	return min(f.cache.Limit()/cacheDivisor, (freeBytes+f.aheadBytes)/diskDivisor)
 }
 
 // makeRoom removes the prefetched inputs that would exceed the disk limit after a runner has

@@ -24,8 +24,8 @@ type Cache interface {
 	Evict(hash string)
 	// Settle waits until the space of evicted blobs has been freed.
 	Settle()
-	// CacheBytes returns the size of the cache, and FreeBytes the free space of its disk.
-	CacheBytes() int64
+	// Limit returns the size of the cache, and FreeBytes the free space of its disk.
+	Limit() int64
 	FreeBytes() int64
 }
 

@@ -45,7 +45,7 @@ func (s *store) Arrived(hash string) int64 {
 
 func (s *store) Evict(hash string) { s.change(func() { delete(s.blobs, hash) }) }
 func (s *store) Settle()           {}
-func (s *store) CacheBytes() int64 { return 10 * large }
+func (s *store) Limit() int64      { return 10 * large }
 
 func (s *store) FreeBytes() int64 {
 	s.mu.Lock()
