@@ -12,7 +12,7 @@ type Holdings interface {
 	Inventory(most int) []holdings.Key
 	// AddResult caches an output file from Config.Keep under its hash, so that it remains
 	// available after it is released.
-	AddResult(name, hash string)
+	AddResult(name, hash, master string)
 }
 
 // AskInventory tells a master which contents the worker holds.
@@ -24,9 +24,9 @@ func (w *Worker) AskInventory(l *wire.Link, most int) {
 
 // Hashed handles the master's report of an output file's hash. It caches the file under that hash,
 // because a later task may need it as an input.
-func (w *Worker) Hashed(_ *wire.Link, name, hash string) {
+func (w *Worker) Hashed(l *wire.Link, name, hash string) {
 	if w.cfg.Holdings != nil {
-		w.cfg.Holdings.AddResult(name, hash)
+		w.cfg.Holdings.AddResult(name, hash, l.Peer().Node)
 		w.values.rename(name, hash)
 	}
 }

@@ -357,7 +357,8 @@ func (s *Store) Release(c *tasks.Content) {
 //   - GET outline returns the size, a byte that is 1 for a packed directory, and 16 evenly spaced
 //     samples of 64 bytes. Below 128 KiB, it returns the size and the content itself.
 //   - POST ranges takes, for each range, its distance from the end of the previous range and its
-//     size. The response contains the bytes of those ranges.
+//     size. The response contains the bytes of those ranges. For a task's output, it has the
+//     checksum under the same conditions as a GET.
 //   - GET files returns the names and hashes of the files in the content (see
 //     tasks/store/listing).
 //   - POST filechunks takes ranges as above, and returns a list of chunks for each: the size and

@@ -46,7 +46,7 @@ func (f *heldFile) cacheAsResult(t *testing.T, worker *Store, data []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	worker.Blobs.Cache.AddResult(staged.Blob, f.Blob)
+	worker.Blobs.Cache.AddResult(staged.Blob, f.Blob, "master")
 	worker.Release(&staged)
 }
 

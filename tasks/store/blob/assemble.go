@@ -19,11 +19,10 @@ import (
 // assembly is a plan for building a blob from bases (similar blobs that are already stored) and
 // from downloaded ranges.
 type assembly struct {
-	plan     chunk.Plan
-	close    func()         // closes the bases
-	hash     string         // the blob's hash, according to the sender
-	isStored bool           // one of the bases has that hash
-	index    *listing.Index // of the blob, so that its next version needn't read it
+	plan   chunk.Plan
+	close  func()         // closes the bases
+	sameAs string         // the hash of a base that has the same chunks as a staged blob, or empty
+	index  *listing.Index // of the blob, so that its next version needn't read it
 }
 
 // isWorthwhile reports whether the bases supply enough of a blob of the given size. A tree's entry
@@ -33,7 +32,7 @@ func (a *assembly) isWorthwhile(size int64) bool {
 	return missing < size && size-missing >= size/minSavedShare
 }
 
-// assemble completes the blob according to a's plan, verifies its hash, and closes the bases. It
+// assemble completes the blob according to a's plan, verifies it, and closes the bases. It
 // resumes after the data that is already in the file. Parts that the bases lack are requested from
 // the peers first, and then from the sender.
 //
@@ -52,14 +51,17 @@ func (d *download) assemble(ctx context.Context, a *assembly, peers []string) (c
 	err = d.receiveFromAny(ctx, peers, func(ctx context.Context, source string) error {
 		return d.receiveMissing(ctx, source, a.plan.From(d.size))
 	})
+	if err == nil {
+		err = d.compareWithSender(ctx)
+	}
 	if err != nil && !final(err) {
 		return false, err
 	}
 
 	// Fall back to a full download. A base may be damaged, two different chunks may have the same sum,
 	// or a full disk may have free space once the bases are closed.
-	if err != nil || !d.sums.isNamed(a.hash) {
-		d.obstacle = &obstacle{fallback.BlobAssemblyFailed, cmp.Or(err, ErrCorrupt)}
+	if err != nil {
+		d.obstacle = &obstacle{fallback.BlobAssemblyFailed, err}
 		if d.sums.want == nil {
 			return false, d.restart()
 		}
@@ -68,7 +70,9 @@ func (d *download) assemble(ctx context.Context, a *assembly, peers []string) (c
 	}
 
 	d.sums.check() // reports the progress
-	d.s.indexes.of(indexKey{a.hash, d.isMember && a.index.Len() > 1}, func() *listing.Index { return a.index })
+	hash := nameLike(d.Name, d.sums.hash())
+	a.index.SetSum(sumOfHash(d.sums.hash()))
+	d.s.indexes.of(indexKey{hash, d.isMember && a.index.Len() > 1}, func() *listing.Index { return a.index })
 	return true, nil
 }
 
@@ -170,6 +174,8 @@ func (d *download) exchange(ctx context.Context, source, ending string, body []b
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%w: the answer was %s", errPermanent, resp.Status)
 	}
+
+	d.senderSum = resp.Header.Get(sumHeader)
 	if err := read(watchedBody{resp.Body, idle}); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
+	"github.com/scagent/scagent/tasks/store/listing"
 )
 
 // Suffixes of a blob's URL path for the requests of a chunked transfer. Packages chunk and listing
@@ -58,10 +59,13 @@ func (s *Store) serveChunks(w http.ResponseWriter, r *http.Request, hash, ending
 	case outlinePath:
 		serveOutline(w, data)
 	case listingPath:
-		s.serveListing(w, r, hash, data)
+		serveWhenDone(w, func() []byte { return listing.Encode(r.Context(), data) })
 	case fileChunksPath:
 		serveChunksOfFiles(w, r, data)
 	case rangesPath:
+		if e := s.lookup(hash); e != nil && e.staged {
+			s.announceSum(w, e, true) // without it, the receiver asks with HEAD
+		}
 		serveRanges(w, r, data)
 	}
 }
@@ -146,5 +150,42 @@ func serveRanges(w http.ResponseWriter, r *http.Request, data *io.SectionReader)
 			err = failed
 		}
 		pieces.Put(&b)
+	}
+}
+
+// serveChunksOfFiles sends a list of chunks for each range that the request lists.
+func serveChunksOfFiles(w http.ResponseWriter, r *http.Request, data *io.SectionReader) {
+	files, ok := readRanges(w, r, data.Size())
+	if !ok {
+		return
+	}
+
+	serveWhenDone(w, func() (lists []byte) {
+		for _, f := range files {
+			chunks, err := chunk.Cut(r.Context(), io.NewSectionReader(data, f.At, f.Size), chunk.GrainFor(f.Size))
+			if err != nil {
+				break
+			}
+			lists = append(lists, chunk.EncodeList(chunks)...)
+		}
+		return lists
+	})
+}
+
+// serveWhenDone sends the result of compute, which must end with the request. Meanwhile it sends
+// padding, so that the client doesn't time out.
+func serveWhenDone(w http.ResponseWriter, compute func() []byte) {
+	done := make(chan []byte)
+	go func() { done <- compute() }()
+
+	for {
+		select {
+		case encoded := <-done:
+			w.Write(encoded)
+			return
+		case <-time.After(fetchIdle / 6):
+			io.WriteString(w, chunk.Padding)
+			http.NewResponseController(w).Flush()
+		}
 	}
 }

@@ -32,7 +32,8 @@
 // guarantees are:
 //
 //   - Put and Download return the hash of the data that they stored.
-//   - Download compares a staged blob with a checksum that the sender computes while sending.
+//   - Download compares a staged blob with a checksum that the sender computes while sending. The
+//     sender never hashes it, and caches it under the hash that the receiver reports (Cache.AddResult).
 //   - Fetch verifies a blob's hash, except in the three cases below.
 //   - A blob over 4 MiB that comes straight from its sender is compared only with the checksums in
 //     its marks. That misses one in four billion disk and network errors, and any forgery by the

@@ -3,6 +3,7 @@ package blob
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -214,9 +215,9 @@ func (d *download) cut() error {
 	return nil
 }
 
-// checkSum compares the data with the sender's checksum. If the response didn't include one,
+// checkSum compares sum with the sender's checksum. If the response didn't include one,
 // because the sender was still computing it, checkSum gets it with a HEAD request.
-func (d *download) checkSum(ctx context.Context) error {
+func (d *download) checkSum(ctx context.Context, sum []byte) error {
 	if d.senderSum == "" {
 		head := func() error {
 			return d.request(ctx, http.MethodHead, d.from, 0, func(context.Context, *http.Response, *time.Timer) error { return nil })
@@ -226,7 +227,7 @@ func (d *download) checkSum(ctx context.Context) error {
 		}
 	}
 
-	if got := fmt.Sprintf("%08x", d.sums.crc); got != d.senderSum {
+	if got := hex.EncodeToString(sum); got != d.senderSum {
 		return fmt.Errorf("fetch blob from %s: %w: expected checksum %.8q, got %q", d.from, ErrCorrupt, d.senderSum, got)
 	}
 	return nil

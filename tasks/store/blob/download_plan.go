@@ -40,9 +40,12 @@ func (d *download) mayUseBases() bool {
 		size = measuredBytes
 	}
 
+	isSmall := d.total != UnknownSize && d.total < minListedBytes
+	isForAnyLink := d.Kin.OnAnyLink && d.Kin.Name != manifestFile
+
 	switch {
-	case d.isMember || d.IsValue || IsUnhashed(d.Name) || d.total != UnknownSize && d.total < minListedBytes:
-	case (!d.Kin.OnAnyLink || d.Kin.Name == manifestFile) && !d.s.senders.chunksPay(d.host, size):
+	case isSmall, d.isMember, d.IsValue, IsUnhashed(d.Name):
+	case !isForAnyLink && !d.s.senders.chunksPay(d.host, size):
 		d.decline(fallback.BlobFastLink, nil)
 	case len(d.s.relatives(&d.Kin, d.host)) == 0:
 		d.decline(fallback.BlobNoBase, nil)
@@ -75,13 +78,18 @@ func (d *download) plan(ctx context.Context) *assembly {
 	}
 	d.compareChunks(ctx, matching, relatives.bases)
 
-	a := &assembly{hash: d.Name, close: relatives.close}
-	if a.plan, a.index = matching.Plan(l); d.IsStaged {
-		a.hash = hex.EncodeToString(l.Sum[:])
-		a.isStored = relatives.has[indexKey{hash: a.hash}]
+	a := &assembly{close: relatives.close}
+	a.plan, a.index = matching.Plan(l)
+	if d.IsStaged && !l.IsTree() {
+		sum := matching.SameAs()
+		if hash := hex.EncodeToString(sum[:]); relatives.has[indexKey{hash: hash}] {
+			a.sameAs = hash
+		}
 	}
 
-	if _, missing := a.plan.Missing(); !a.isWorthwhile(d.total) || d.OnlyIfSimilar && missing > d.total/2 {
+	_, missing := a.plan.Missing()
+	isTooDifferent := d.OnlyIfSimilar && missing > d.total/2
+	if isTooDifferent || !a.isWorthwhile(d.total) {
 		d.decline(fallback.BlobLittleInCommon, nil)
 		relatives.close()
 		return nil
@@ -102,7 +110,8 @@ func (d *download) describe(ctx context.Context, bases []*listing.Base) (_ *list
 
 	isTree := name == "" && d.Kin.OnAnyLink
 	isGuessCheap := isNamesake && (d.total < minSampledBytes || d.s.senders.isSlow(d.host))
-	if d.outline == nil && !isTree && !isGuessCheap && d.total >= chunk.MinBytes {
+	needsSamples := !isTree && !isGuessCheap && d.total >= chunk.MinBytes
+	if needsSamples && d.outline == nil {
 		if err := d.askOutline(ctx); err != nil {
 			d.decline(fallback.BlobNotDescribed, err)
 			return nil, nil
@@ -117,7 +126,11 @@ func (d *download) describe(ctx context.Context, bases []*listing.Base) (_ *list
 			}
 		}
 	}
-	if !isTree && !d.IsStaged {
+	switch {
+	case isTree:
+	case d.IsStaged:
+		return listing.OfFile(d.total, listing.Sum{}), earlier
+	default:
 		return listing.OfFile(d.total, sumOfHash(d.Name)), earlier
 	}
 

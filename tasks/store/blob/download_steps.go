@@ -35,9 +35,9 @@ func (s *Store) download(ctx context.Context, r *Request, e *entry, t *transfer)
 	case a == nil && r.OnlyIfSimilar:
 		d.noteWhole()
 		return "", nil, notFound(r.Name)
-	case a != nil && r.IsStaged && a.isStored && s.holdStored(ctx, a.hash, false):
+	case a != nil && d.holdEqual(ctx, a.sameAs):
 		a.close()
-		return a.hash, nil, nil
+		return a.sameAs, nil, nil
 	case a != nil: // nobody vouches for the data of bases
 		if err := d.doubt(); err != nil {
 			a.close()
@@ -72,6 +72,23 @@ func (s *Store) download(ctx context.Context, r *Request, e *entry, t *transfer)
 	}
 	e, err = d.commit(name, e)
 	return name, e, err
+}
+
+// holdEqual holds the stored blob with the given hash, if it has the checksum of the sender's blob.
+// It reports whether it did.
+func (d *download) holdEqual(ctx context.Context, hash string) bool {
+	if hash == "" || !d.s.holdStored(ctx, hash, false) {
+		return false
+	}
+
+	marks, err := d.s.marksOfStored(hash)
+	if err == nil {
+		err = d.checkSum(ctx, wholeSum(marks))
+	}
+	if err != nil {
+		d.s.Release(hash)
+	}
+	return err == nil
 }
 
 func (d *download) isNamedByHash() bool { return !d.IsStaged && !IsUnhashed(d.Name) }
@@ -199,9 +216,13 @@ func (d *download) receiveWhole(ctx context.Context, peers []string) error {
 	if !isDistorted {
 		d.s.senders.measure(d.host, d.size-before, time.Since(began))
 	}
+	return d.compareWithSender(ctx)
+}
 
+// compareWithSender compares the complete blob with its hash, or a staged one with its checksum.
+func (d *download) compareWithSender(ctx context.Context) error {
 	if d.IsStaged {
-		return d.checkSum(ctx)
+		return d.checkSum(ctx, wholeSum(d.sums.mark()))
 	}
 	if d.sums.sha != nil && !d.sums.isNamed(d.Name) {
 		return fmt.Errorf("fetch blob from %s: %w: expected %s, got %s", d.from, ErrCorrupt, d.Name, d.sums.hash())

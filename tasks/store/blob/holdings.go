@@ -40,11 +40,11 @@ func (c Cache) Inventory(most int) (keys []holdings.Key) {
 	return keys
 }
 
-// AddResult adds a staged blob to the cache, under the hash that its receiver has computed. Unless this store has
-// computed the same hash, the blob is compared with it before its first use. So the receiver need not be trusted, and a
-// result that nobody uses is never read.
+// AddResult adds a staged blob to the cache, under the hash that its receiver has computed. This store
+// never hashes it for that receiver's tasks, and only compares it with the checksum that it has sent.
+// For anyone else, it is compared with the hash first, so the receiver need not be trusted.
 // A file system without hard links caches nothing.
-func (c Cache) AddResult(name, hash string) {
+func (c Cache) AddResult(name, hash, receiver string) {
 	s := c.s
 	s.mu.Lock()
 	result := s.blobs[name]
@@ -75,9 +75,10 @@ func (c Cache) AddResult(name, hash string) {
 	isWanted = s.lacksLocked(hash)
 	if isWanted {
 		e := &entry{path: path, size: result.size, cached: true, kind: budget.Result, label: result.label}
-		if d := result.digest; d != nil && d.hash == hash {
-			e.verified = true
-			e.marks = d.marks
+		if result.hasSentSum.Load() {
+			e.source = receiver
+			e.marks = result.marks
+			e.passed = true // a process that has outlived its task may still have the file open
 		}
 		s.addLocked(hash, e)
 	}

@@ -7,10 +7,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
-
-	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // receiveWith stages b on the link's sender, and receives it in to with the base earlier. It returns
@@ -46,26 +45,52 @@ func TestResultThatEqualsAnInputIsNotWrittenAgain(t *testing.T) {
 	})
 }
 
-func TestCachedResultIsHashedOnce(t *testing.T) {
-	for name, isHonest := range map[string]bool{"the receiver has the same hash": true, "it claims another": false} {
+func TestCachedResultIsHashedOnlyForOtherHosts(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *meteredLink) {
+		data := bytes.Repeat([]byte("result"), 100_000)
+		staged, _ := l.receiveWith(t, openWithChunks(t, t.TempDir()+"/blobs"), data[1:], data)
+
+		// A wrong hash shows whether the store has computed its own.
+		claimed := sum([]byte("something else"))
+		l.from.Cache.AddResult(staged, claimed, "receiver")
+
+		for _, host := range []string{"receiver", "other"} {
+			h, err := l.from.fetchFrom(t.Context(), &http.Client{Transport: l}, "http://"+host+Path+claimed, claimed, int64(len(data)), nil)
+			if err == nil {
+				h.Close()
+			}
+			if isServed := err == nil; isServed != (host == "receiver") {
+				t.Errorf("Fetch from %s = %v", host, err)
+			}
+		}
+	})
+}
+
+// The base has the same chunk list as the result, but other bytes. Only the checksum can reveal that.
+func TestResultIsNotMistakenForABaseWithTheSameChunks(t *testing.T) {
+	for name, tail := range map[string]string{"all chunks": "", "all but the last": "more"} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, l *meteredLink) {
-				data := bytes.Repeat([]byte("result"), 100_000)
-				staged, hash := l.receiveWith(t, openWithChunks(t, t.TempDir()+"/blobs"), data[1:], data)
-				if !isHonest {
-					hash, _ = filetree.SumOf(bytes.NewReader(data[1:]))
-				}
+				s := openWithChunks(t, t.TempDir()+"/blobs")
+				data := noise(1 << 20)
+				base := slices.Clone(data)
+				base[len(base)/3]++
 
-				l.from.Cache.AddResult(staged, hash)
-				if e := l.from.lookup(hash); e.verified != isHonest {
-					t.Errorf("verified = %t, want %t", e.verified, isHonest)
+				l.receiveWith(t, s, data[1:], data) // the index now has the chunks of data
+				s.indexes.byKey[indexKey{hash: sum(base)}] = s.indexes.byKey[indexKey{hash: sum(data)}]
+				s.indexes.forget(indexKey{hash: sum(data)})
+
+				result := slices.Concat(data, []byte(tail))
+				if _, hash := l.receiveWith(t, s, base, result); hash != sum(result) {
+					t.Errorf("Receive = %s, want %s", hash, sum(result))
 				}
+				mustHave(t, s, result)
 			})
 		})
 	}
 }
 
-func TestCachedResultThatChangedAfterItsHashIsNotUsed(t *testing.T) {
+func TestCachedResultThatChangedAfterItWasSentIsNotUsed(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *meteredLink) {
 		data := bytes.Repeat([]byte("result"), 100_000)
 		staged, hash := l.receiveWith(t, openWithChunks(t, t.TempDir()+"/blobs"), data[1:], data)
@@ -73,7 +98,7 @@ func TestCachedResultThatChangedAfterItsHashIsNotUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		l.from.Cache.AddResult(staged, hash)
+		l.from.Cache.AddResult(staged, hash, "host")
 		if h, err := l.from.fetchFrom(t.Context(), &http.Client{Transport: l}, "http://host"+Path+hash, hash, int64(len(data)), nil); err == nil {
 			h.Close()
 			t.Error("Fetch has returned the changed file")

@@ -85,31 +85,46 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	s.mu.Lock()
-	compute := e.marks
-	vouches := e.vouchesLocked() && r.Header.Get(vouchHeader) != ""
-	later := e.staged && e.size >= BulkBytes && r.Method == http.MethodGet && !onlyMarks
-	if later && !s.closed() {
-		s.wg.Go(func() { compute() })
+	marks, err := s.announceSum(w, e, r.Method == http.MethodGet && !onlyMarks)
+	if err != nil {
+		http.Error(w, "the blob cannot be read", http.StatusInternalServerError)
+		return
 	}
-	s.mu.Unlock()
 
 	var body io.ReadSeeker = f
-	if !later {
-		marks, err := compute()
-		if err != nil {
-			http.Error(w, "the blob cannot be read", http.StatusInternalServerError)
-			return
-		}
-		w.Header().Set(sumHeader, hex.EncodeToString(wholeSum(marks)))
-		if onlyMarks {
-			body = bytes.NewReader(marks)
-		}
+	if onlyMarks {
+		body = bytes.NewReader(marks)
 	}
 
+	s.mu.Lock()
+	vouches := e.vouchesLocked() && r.Header.Get(vouchHeader) != ""
+	s.mu.Unlock()
 	if vouches {
 		w.Header().Set(vouchHeader, "1")
 	}
 	w.Header().Set("ETag", `"`+hash+`"`)
 	http.ServeContent(w, r, "", time.Time{}, body)
+}
+
+// announceSum puts the checksum of a blob into a response, and returns its marks. If the response
+// sends the data of a large staged blob, it only starts to compute them, and returns nil.
+func (s *Store) announceSum(w http.ResponseWriter, e *entry, sendsData bool) (marks []byte, err error) {
+	s.mu.Lock()
+	compute := e.marks
+	isLater := sendsData && e.staged && e.size >= BulkBytes
+	if isLater && !s.closed() {
+		s.wg.Go(func() { compute() })
+	}
+	s.mu.Unlock()
+
+	if isLater {
+		return nil, nil
+	}
+	if marks, err = compute(); err != nil {
+		return nil, err
+	}
+
+	e.hasSentSum.Store(true)
+	w.Header().Set(sumHeader, hex.EncodeToString(wholeSum(marks)))
+	return marks, nil
 }

@@ -131,7 +131,7 @@ type entry struct {
 	unused   *list.Element          // its element of Store.unused, or nil
 	verified bool                   // the contents match the hash
 	staged   bool                   // constant; Stage added it under a random name
-	source   string                 // constant; the host from which this Store's Fetch downloaded it, or empty
+	source   string                 // constant; the host that has supplied its hash, and whose tasks may use it unverified; may be empty
 	marks    func() ([]byte, error) // returns the marks; may be nil until the blob is verified
 	passed   bool                   // a reader without a hold has opened the file, so no task may change it
 	damaged  bool                   // it is waiting for Config.Repair to replace it
@@ -140,8 +140,6 @@ type entry struct {
 	label   string      // set by SetLabel, for the list of cache entries
 	kin     *Kin        // set by Relate for a staged blob; may be nil
 	lastUse time.Time   // when its hold count last changed
-
-	digest *stagedDigest // set once a staged blob has been hashed for its listing
 
 	leftovers *leftoverSet // constant; nil unless it came from Leave
 
@@ -162,7 +160,8 @@ type entry struct {
 	holdsLost bool // it was damaged or deleted, and was removed with its holds
 	sealed    bool // it is staged, and seal has recorded its marks
 
-	isSynced atomic.Bool // the file and its name are on the disk
+	hasSentSum atomic.Bool // another node has got its checksum
+	isSynced   atomic.Bool // the file and its name are on the disk
 
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
 	compared  comparison // guarded by verifying

@@ -165,3 +165,17 @@ func (s *Store) marksOf(path string) ([]byte, error) {
 	}
 	return sums.known()()
 }
+
+// marksOfStored returns the marks of a blob that has been verified.
+func (s *Store) marksOfStored(hash string) ([]byte, error) {
+	s.mu.Lock()
+	e := s.blobs[hash]
+	if e == nil || e.marks == nil {
+		s.mu.Unlock()
+		return nil, notFound(hash)
+	}
+	marks := e.marks
+	s.mu.Unlock()
+
+	return marks()
+}

@@ -228,7 +228,7 @@ func (d *download) planMembers(ctx context.Context, m *filetree.Manifest) (plans
 			continue
 		}
 
-		a := &assembly{hash: member.Hash, close: func() {}}
+		a := &assembly{close: func() {}}
 		if a.plan, a.index = matching.PlanPack(filesInMember(files), first); a.isWorthwhile(member.Size) {
 			plans[member.Hash] = a
 		} else {

@@ -8,7 +8,8 @@
 //  3. If it has earlier versions of large files, it asks for the chunk lists of those files (package
 //     chunk). It recognizes earlier versions by their names, or else by their sizes.
 //  4. It makes a plan, and asks for everything that is missing in one request. The result is a
-//     byte-for-byte copy of the sender's blob, and the receiver verifies its hash.
+//     byte-for-byte copy of the sender's blob, and the receiver verifies its hash, or the
+//     checksum of a result.
 //
 // # Trust
 //

@@ -67,6 +67,16 @@ func IndexOf(files []File) *Index {
 // Len returns the number of files.
 func (x *Index) Len() int { return len(x.files) }
 
+// SetSum supplies the hash of a blob that counts as a single file, if its listing lacked it.
+func (x *Index) SetSum(sum Sum) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	if len(x.files) == 1 && x.files[0].sum == (Sum{}) {
+		x.files[0].sum = sum
+	}
+}
+
 // knownSum returns the sum of a file, or zero if it was not hashed yet.
 func (x *Index) knownSum(f *indexedFile) Sum {
 	x.mu.Lock()

@@ -3,10 +3,8 @@ package listing
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/internal/chunk"
@@ -29,45 +27,46 @@ func FileOf(e *filetree.Listed, at int64) File {
 
 // Listing describes a plain blob by the hashes of the files in it.
 type Listing struct {
-	Sum   Sum
 	Files []File             // in ascending order of offset
 	tree  *filetree.Manifest // nil if the blob is a single file
 }
 
-// OfFile returns the listing of a blob that counts as a single file.
+// OfFile returns the listing of a blob that counts as a single file. sum is zero if it is unknown.
 func OfFile(size int64, sum Sum) *Listing {
-	return &Listing{Sum: sum, Files: []File{{Range: chunk.Range{Size: size}, Sum: sum}}}
+	return &Listing{Files: []File{{Range: chunk.Range{Size: size}, Sum: sum}}}
 }
 
 // IsTree reports whether the blob is a tree rather than a single file.
 func (l *Listing) IsTree() bool { return l.tree != nil }
 
-// Encode returns the listing of a blob with the given hash, in the format that Read describes.
-func Encode(ctx context.Context, blob *io.SectionReader, sum Sum) []byte {
+// listingMark starts an encoded listing.
+const listingMark = "\x01"
+
+// Encode returns the listing of a blob, in the format that Read describes.
+func Encode(ctx context.Context, blob *io.SectionReader) []byte {
 	manifest, _ := filetree.Describe(ctx, blob) // a blob that is no tree has none
-	return slices.Concat([]byte{1}, sum[:], manifest)
+	return append([]byte(listingMark), manifest...)
 }
 
-// Read parses the listing of a blob of the given size. It consists of the byte 1, the blob's SHA-256,
-// and, if the blob is a tree, its manifest with one unnamed member. The sender may put zero bytes before
-// it while it is still hashing.
+// Read parses the listing of a blob of the given size. It consists of the byte 1 and, if the blob is a
+// tree, its manifest with one unnamed member. The sender may put zero bytes before it while it is still
+// hashing.
 func Read(from io.Reader, size int64) (*Listing, error) {
 	encoded, err := io.ReadAll(io.LimitReader(from, filetree.MaxManifestBytes))
 	if err != nil {
 		return nil, err
 	}
 
-	encoded, hasStart := bytes.CutPrefix(bytes.TrimLeft(encoded, chunk.Padding), []byte{1})
-	if !hasStart || len(encoded) < sha256.Size {
+	manifest, hasStart := bytes.CutPrefix(bytes.TrimLeft(encoded, chunk.Padding), []byte(listingMark))
+	if !hasStart {
 		return nil, fmt.Errorf("%w: the listing is incomplete", filetree.ErrBad)
 	}
-
-	l := &Listing{Sum: Sum(encoded)}
-	if len(encoded) == sha256.Size {
-		return OfFile(size, l.Sum), nil
+	if len(manifest) == 0 {
+		return OfFile(size, Sum{}), nil
 	}
 
-	if l.tree, err = filetree.ParseManifest(encoded[sha256.Size:]); err != nil {
+	l := &Listing{}
+	if l.tree, err = filetree.ParseManifest(manifest); err != nil {
 		return nil, err
 	}
 	if l.tree.Size != size {

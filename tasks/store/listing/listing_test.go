@@ -40,7 +40,7 @@ func FuzzAssembly(f *testing.F) {
 		if len(blob) == 0 {
 			return
 		}
-		l, err := Read(bytes.NewReader(Encode(t.Context(), section(blob), Sum{1})), int64(len(blob)))
+		l, err := Read(bytes.NewReader(Encode(t.Context(), section(blob))), int64(len(blob)))
 		if err != nil {
 			t.Fatalf("Read = %v", err)
 		}
@@ -58,7 +58,7 @@ func FuzzAssembly(f *testing.F) {
 
 func TestTreeNeedsOnlyItsNewFiles(t *testing.T) {
 	tree := sampleTree()
-	l, err := Read(strings.NewReader(chunk.Padding+string(Encode(t.Context(), section(tree), Sum{}))), int64(len(tree)))
+	l, err := Read(strings.NewReader(chunk.Padding+string(Encode(t.Context(), section(tree)))), int64(len(tree)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestTreeNeedsOnlyItsNewFiles(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add(Encode(f.Context(), section(sampleTree()), Sum{}), int64(len(sampleTree())))
+	f.Add(Encode(f.Context(), section(sampleTree())), int64(len(sampleTree())))
 	f.Fuzz(func(t *testing.T, encoded []byte, size int64) {
 		l, err := Read(bytes.NewReader(encoded), size)
 		if err != nil || size < 1 || size > 1<<20 {

@@ -143,9 +143,11 @@ func newMatching(files []File) *Matching {
 		w := &m.files[i]
 		*w = wantedFile{File: &files[i], names: namesOf(files[i].Name)}
 
-		m.bySum[w.Sum] = append(m.bySum[w.Sum], w)
-		m.countBySize[w.Size]++
-		m.missingBytes += w.Size
+		if w.Sum != (Sum{}) {
+			m.bySum[w.Sum] = append(m.bySum[w.Sum], w)
+			m.countBySize[w.Size]++
+			m.missingBytes += w.Size
+		}
 		m.byPath[w.path] = w
 		if w.Size >= minCutBytes {
 			m.byBase[w.base] = w
@@ -245,6 +247,16 @@ func (m *Matching) ReadChunks(from io.Reader) (err error) {
 		}
 	}
 	return nil
+}
+
+// SameAs returns the hash of the earlier version of a single file, if both have the same chunks.
+// Otherwise it returns zero.
+func (m *Matching) SameAs() Sum {
+	w := &m.files[0]
+	if len(m.files) > 1 || w.chunks == nil || !slices.Equal(w.chunks, w.earlierChunks) {
+		return Sum{}
+	}
+	return w.earlier.base.index.knownSum(w.earlier.indexedFile)
 }
 
 // addFile extends a plan by a file that begins at the given offset of its blob.
