@@ -53,7 +53,8 @@ func (m masterContents) Settle()                               { m.Blobs.Disk.Se
 func (m masterContents) FreeBytes() int64 { return m.Blobs.Disk.FreeBytes() }
 
 func (m masterContents) Keep(ctx context.Context, b []byte) (tasks.Content, error) {
-	hash, size, err := m.Blobs.Put(ctx, bytes.NewReader(b), int64(len(b)), blob.PutOptions{Keep: blob.WhileHeld})
+	how := blob.PutOptions{Keep: blob.WhileHeld, SkipsHash: m.term == nil}
+	hash, size, err := m.Blobs.Put(ctx, bytes.NewReader(b), int64(len(b)), how)
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 

@@ -41,7 +41,8 @@
 //     reaches callers that fetch from the forger.
 //   - A blob over 4 MiB is treated as verified once its checksums match, if trusted nodes vouch for
 //     its marks and all its data (Bulk.Trusts, vouch.go).
-//   - A call's value that has a single reader gets a random name, and only checksums (unhashed.go).
+//   - Stored output, and a call's value that has a single reader, get a random name and only
+//     checksums (unhashed.go).
 //
 // A stored blob is checked again before use if its file's size or times have changed, or if the
 // last check is over a minute old. Fetch downloads a damaged blob again, and Put replaces it.

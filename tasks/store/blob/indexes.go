@@ -134,8 +134,8 @@ func (s *Store) openRelatives(ctx context.Context, k *Kin, host string) *relativ
 	return r
 }
 
-// pathOfBase returns the path of a base's file, or "" if there is none. If its file was moved to a
-// task, it first waits for the cache's copy.
+// pathOfBase returns the path of a base's file, or "" if the store lacks it. When a file has just been
+// moved to a task, pathOfBase waits until the cache has made its own copy.
 func (s *Store) pathOfBase(ctx context.Context, hash string) string {
 	s.mu.Lock()
 	t := s.fetching[hash]

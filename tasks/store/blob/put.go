@@ -48,6 +48,9 @@ const (
 // PutOptions are the choices for one Put.
 type PutOptions struct {
 	Keep Keep
+	// SkipsHash gives the blob a name from NewUnhashedName. It is for data that nobody will look up by
+	// its contents, and whose reader detects the damage that a machine crash may cause.
+	SkipsHash bool
 }
 
 // Put stores up to limit bytes from r as a blob, and returns its name and size.
@@ -55,7 +58,12 @@ type PutOptions struct {
 // It returns ErrTooLarge, ErrFull, ErrClosed, an error from r, or the cause of ctx, which it
 // checks between reads.
 func (s *Store) Put(ctx context.Context, r io.Reader, limit int64, o PutOptions) (hash string, size int64, err error) {
-	hash, size, err = s.put(ctx, r, limit, newEntry(o.Keep))
+	e := newEntry(o.Keep)
+	if o.SkipsHash {
+		e.likeName = unhashedPrefix
+	}
+
+	hash, size, err = s.put(ctx, r, limit, e)
 	if err == nil && o.Keep == Retained {
 		s.families.add(OwnFamily, Member{Hash: hash})
 	}
@@ -80,6 +88,7 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 	}
 	defer in.discard()
 
+	in.sums = newSums(!IsUnhashed(e.likeName))
 	in.source = newPutReader(r)
 	in.original = !e.cached
 	in.hasHoles = e.kind == budget.Temp
@@ -90,7 +99,7 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 		return "", 0, err
 	}
 
-	hash = nameLike(e.likeName, in.sums.hash())
+	hash = nameLike(e.likeName, in.sums.nameForStore())
 	_, err = in.commit(hash, e)
 	return hash, in.size, err
 }

@@ -53,7 +53,7 @@ type Wishes struct {
 	IsValue bool
 	// SkipsHash stores a value to which no task will refer under a name from NewUnhashedName.
 	SkipsHash bool
-	// NeedsTrust tells whoever supplies the Route that the sender must have more than a worker token.
+	// NeedsTrust asks for a Route that reaches only a sender with the full secret.
 	NeedsTrust bool
 }
 

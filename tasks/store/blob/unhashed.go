@@ -35,7 +35,8 @@ func (s *sums) nameForStore() string {
 }
 
 // trustUnhashed marks an unhashed blob that a previous agent left as verified. A machine crash may
-// have damaged it, but would also have ended its only reader.
+// have damaged it, but would also have ended the only reader of a value. Stored output has its
+// own checksums.
 func (s *Store) trustUnhashed(e *entry) {
 	e.verified = true
 	e.marks = sync.OnceValues(func() ([]byte, error) { return s.marksOf(e.path) })

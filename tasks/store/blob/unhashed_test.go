@@ -94,3 +94,24 @@ func TestOnlyReceivedUnhashedBlobOutlastsRestart(t *testing.T) {
 		}
 	})
 }
+
+func TestPutThatSkipsTheHashSurvivesARestart(t *testing.T) {
+	dir := t.TempDir()
+	data := noise(100_000)
+
+	first := mustOpen(t, dir)
+	name, _, err := first.Put(t.Context(), bytes.NewReader(data), 1<<20, PutOptions{Keep: WhileHeld, SkipsHash: true})
+	if err != nil || !IsUnhashed(name) {
+		t.Fatalf("Put = %q, %v, want a name without a hash", name, err)
+	}
+	first.Close()
+
+	f, _, err := mustOpen(t, dir).Get(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if got, err := io.ReadAll(f); !bytes.Equal(got, data) {
+		t.Errorf("the next store has %d other bytes, %v", len(got), err)
+	}
+}
