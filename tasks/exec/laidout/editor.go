@@ -1,7 +1,6 @@
 package laidout
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"os"
@@ -301,18 +300,25 @@ func (e *editor) closeDirs(files []string) error {
 		return err
 	}
 
-	// Deepest first, so that the task's user gets a directory only when everything below it is
-	// complete.
-	dirs := slices.SortedFunc(maps.Keys(e.opened), func(a, b string) int { return depthOf(b) - depthOf(a) })
+	// In this order, the task's user gets a directory only when everything below it is complete.
+	dirs := slices.SortedFunc(maps.Keys(e.opened), topFirst)
 	clear(e.opened)
-	for _, name := range dirs {
-		if err := cmp.Or(e.setTime(e.has[name], now), e.root.Chmod(name, e.has[name].Mode.Perm()), e.give(name)); err != nil {
+
+	parents := &changes.Parents{Root: e.root}
+	defer parents.Close()
+	for _, name := range slices.Backward(dirs) {
+		parent, err := parents.Of(name)
+		if err != nil {
+			return err
+		}
+		if err := e.closeDir(parent, e.has[name], now); err != nil {
 			return err
 		}
 	}
 
-	slices.Sort(files)
-	if err := e.snapshot.Record(e.root, slices.Concat(files, dirs)); err != nil {
+	names := slices.Concat(files, dirs)
+	slices.Sort(names)
+	if err := e.snapshot.Record(e.root, names); err != nil {
 		return errUnrecorded
 	}
 	for _, name := range files {
@@ -323,16 +329,28 @@ func (e *editor) closeDirs(files []string) error {
 	return nil
 }
 
-func depthOf(name string) int {
-	if name == "." {
-		return -1
+// topFirst orders each directory before its entries.
+func topFirst(a, b string) int {
+	withoutTop := func(name string) string {
+		if name == "." {
+			return ""
+		}
+		return name
 	}
-	return strings.Count(name, "/")
+	return strings.Compare(withoutTop(a), withoutTop(b))
 }
 
-func (e *editor) setTime(entry *Entry, now time.Time) error {
-	t := entry.timeAt(now)
-	return e.root.Chtimes(entry.Name, t, t)
+// closeDir gives a directory in parent its time, its mode and its owner.
+func (e *editor) closeDir(parent *os.Root, dir *Entry, now time.Time) error {
+	name := path.Base(dir.Name)
+	t := dir.timeAt(now)
+	if err := parent.Chtimes(name, t, t); err != nil {
+		return err
+	}
+	if err := parent.Chmod(name, dir.Mode.Perm()); err != nil {
+		return err
+	}
+	return e.give(parent, name)
 }
 
 // timeAt returns the modification time that an entry gets if it is laid out at now.
@@ -343,22 +361,20 @@ func (e *Entry) timeAt(now time.Time) time.Time {
 	return e.ModTime
 }
 
-func (e *editor) give(name string) error {
+// give gives the entry with the last element of name in parent to the task's user, if there is one.
+func (e *editor) give(parent *os.Root, name string) error {
 	if u := e.cache.cfg.User; u != nil {
-		return e.root.Lchown(name, int(u.UID), int(u.GID))
+		return parent.Lchown(path.Base(name), int(u.UID), int(u.GID))
 	}
 	return nil
 }
 
 // giveFiles gives files to the task's user.
 func (e *editor) giveFiles(names []string) error {
-	u := e.cache.cfg.User
-	if u == nil {
+	if e.cache.cfg.User == nil {
 		return nil
 	}
-	return e.inParents(names, func(parent *os.Root, name string) error {
-		return parent.Lchown(path.Base(name), int(u.UID), int(u.GID))
-	})
+	return e.inParents(names, e.give)
 }
 
 // inParents calls do for each name, with its open parent directory. It opens each directory once,

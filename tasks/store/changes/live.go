@@ -221,7 +221,7 @@ func hasWriter(root *os.Root, name string) bool {
 
 // compareLiveSuspects compares the named entries of a live snapshot. If a directory was removed or
 // replaced, it scans only that directory, whereas an ordinary snapshot is then scanned in full.
-func (c *comparison) compareLiveSuspects(parents *parentDirs, names []string) error {
+func (c *comparison) compareLiveSuspects(parents *Parents, names []string) error {
 	scanned := map[string]bool{}
 	for _, name := range names {
 		if name == "." || c.skips(name) || !c.IsDir(path.Dir(name)) || isBelowAny(name, scanned) {
@@ -252,8 +252,8 @@ func (c *comparison) compareLiveSuspects(parents *parentDirs, names []string) er
 }
 
 // scanDir compares whatever is now at the path of a recorded directory, and everything below it.
-func (c *comparison) scanDir(parents *parentDirs, name string) error {
-	parent, err := parents.open(name)
+func (c *comparison) scanDir(parents *Parents, name string) error {
+	parent, err := parents.Of(name)
 	if err != nil {
 		return err
 	}

@@ -51,8 +51,8 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 		return err
 	}
 
-	parents := &parentDirs{root: root}
-	defer parents.close()
+	parents := &Parents{Root: root}
+	defer parents.Close()
 
 	s.watch.drain(true)
 	defer func() { s.watch.drain(false) }()
@@ -103,7 +103,7 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 	}
 
 	for _, dir := range newDirs {
-		s.suspectUnrecorded(root, dir)
+		s.suspectUnrecorded(parents, dir)
 	}
 	return nil
 }
@@ -175,45 +175,4 @@ func Now(root *os.Root) (time.Time, error) {
 		return time.Time{}, err
 	}
 	return time.Unix(0, systemStateOf(info).changed), nil
-}
-
-// parentDirs opens the parent directories of entries. It keeps the last one open, for the next
-// entry in the same directory.
-type parentDirs struct {
-	root *os.Root
-	name string
-	dir  *os.Root
-}
-
-func (p *parentDirs) open(child string) (_ *os.Root, err error) {
-	name := path.Dir(child)
-	if name == "." {
-		return p.root, nil
-	}
-
-	if name != p.name || p.dir == nil {
-		p.close()
-		p.name = name
-		p.dir, err = openDir(p.root, name)
-	}
-	return p.dir, err
-}
-
-func (p *parentDirs) lstat(name string) (parent *os.Root, info os.FileInfo, err error) {
-	if parent, err = p.open(name); err != nil {
-		return nil, nil, err
-	}
-
-	info, err = parent.Lstat(path.Base(name))
-	return parent, info, err
-}
-
-func (p *parentDirs) close() {
-	if p.dir != nil {
-		p.dir.Close()
-	}
-}
-
-func openDir(parent *os.Root, name string) (*os.Root, error) {
-	return parent.OpenRoot(name + "/.") // with the dot, opening a pipe fails and does not block
 }

@@ -264,14 +264,14 @@ func (w *watch) forget(name string, r *record) {
 
 // suspectUnrecorded marks the unrecorded entries of a newly watched directory as suspects. They
 // existed before the watch began, so no event reports them.
-func (s *Snapshot) suspectUnrecorded(root *os.Root, dir string) {
+func (s *Snapshot) suspectUnrecorded(parents *Parents, dir string) {
 	w := s.watch
 	if w == nil {
 		return
 	}
 	w.noteRead()
 
-	f, err := root.Open(dir + "/.")
+	f, err := parents.openForListing(dir)
 	if err != nil {
 		w.hasDoubt = true
 		return
@@ -295,8 +295,8 @@ func (c *comparison) compareSuspects(root *os.Root) error {
 		return errDoubt
 	}
 
-	parents := &parentDirs{root: root}
-	defer parents.close()
+	parents := &Parents{Root: root}
+	defer parents.Close()
 
 	// Sorting puts a directory before its entries, so an entry's parents have already been checked
 	// when it is compared.
@@ -322,8 +322,8 @@ func (c *comparison) compareSuspects(root *os.Root) error {
 	return nil
 }
 
-func (c *comparison) compareSuspect(parents *parentDirs, name string) error {
-	parent, err := parents.open(name)
+func (c *comparison) compareSuspect(parents *Parents, name string) error {
+	parent, err := parents.Of(name)
 	if err != nil {
 		return errDoubt
 	}
