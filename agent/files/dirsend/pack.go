@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/scagent/scagent/tasks"
@@ -82,7 +83,8 @@ func (t *Tree) divide() (packs []*pack) {
 
 		weight := current.bytes + int64(len(current.files))*bytesPerFile
 		isDrawn := int64(xxhash.Sum64String(path.Base(f.Name))%usualPackBytes) < size+bytesPerFile
-		if isDrawn && weight >= minPackBytes || size >= aloneBytes || weight >= maxPackBytes {
+		isFull := size >= aloneBytes || weight >= maxPackBytes
+		if isFull || isDrawn && weight >= minPackBytes {
 			end()
 		}
 	}
@@ -107,11 +109,24 @@ func (p *pack) fingerprint() string {
 	return string(sum.Sum(nil))
 }
 
+// packBuffer is the memory for writing one pack.
+type packBuffer struct {
+	in  []byte
+	out *bufio.Writer
+}
+
+var packBuffers = sync.Pool{New: func() any {
+	return &packBuffer{in: make([]byte, bufferBytes), out: bufio.NewWriterSize(nil, bufferBytes)}
+}}
+
 // write writes the data of the pack's files, and describes them in p.sent. It leaves the sum of a
 // lone file to the agent, which hashes the blob anyway.
 func (p *pack) write(to io.Writer, r *reading) error {
-	buffered := bufio.NewWriterSize(to, bufferBytes)
-	buffer := make([]byte, min(p.bytes+1, bufferBytes))
+	buffers := packBuffers.Get().(*packBuffer)
+	defer packBuffers.Put(buffers)
+	buffered := buffers.out
+	buffered.Reset(to)
+
 	p.sent = sentPack{Layouts: map[int]filetree.Layout{}, Gone: map[int]bool{}}
 
 	sum := sha256.New()
@@ -132,7 +147,7 @@ func (p *pack) write(to io.Writer, r *reading) error {
 				if layout.HasHoles || size != f.Stamp.Size {
 					p.sent.Layouts[i] = layout
 				}
-				return layout.Copy(data, from, buffer)
+				return layout.Copy(data, from, buffers.in)
 			})
 		}
 		if err != nil {

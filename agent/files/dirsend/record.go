@@ -40,7 +40,7 @@ func OpenRecord(file string) *Record {
 }
 
 // OpenRecordOf returns the record for a list of directories, which is kept in the user's cache
-// directory. If there is none yet, it also removes the records that have expired.
+// directory. Whenever it starts a new record, it deletes the expired ones.
 func OpenRecordOf(paths []string) *Record {
 	caches, err := os.UserCacheDir()
 	if err != nil {

@@ -7,8 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/scagent/scagent/agent/files/dirsend"
@@ -29,15 +31,22 @@ func (l *Listing) FindStoredPath() (name string, isBuiltOnWorker bool) {
 	s := l.newPathSearch()
 	defer s.save()
 
-	for _, wantsBuildFile := range []bool{true, false} {
-		for i := range l.entries {
-			e := &l.entries[i]
-			if pathuse.IsBuildFile(e.name) == wantsBuildFile && s.usesPath(e) {
-				return e.name, s.sawWorkerPath && !wantsBuildFile
-			}
+	var buildFiles, others []*entry
+	for i := range l.entries {
+		switch e := &l.entries[i]; {
+		case !s.mayUsePath(e):
+		case pathuse.IsBuildFile(e.name):
+			buildFiles = append(buildFiles, e)
+		default:
+			others = append(others, e)
 		}
 	}
-	return "", false
+
+	if name = s.firstAmong(buildFiles); name != "" {
+		return name, false
+	}
+	name = s.firstAmong(others)
+	return name, name != "" && s.sawWorkerPath
 }
 
 // workerPath matches the usual path of a project on a worker that cannot mount (see package workdir).
@@ -50,7 +59,6 @@ type pathSearch struct {
 	paths   [][]byte
 	trusted changes.Devices
 	caches  pathuse.Caches
-	buffer  []byte // nil until the first file is read
 
 	sawWorkerPath bool // in a build file
 
@@ -78,38 +86,93 @@ func (l *Listing) newPathSearch() *pathSearch {
 	return s
 }
 
-func (s *pathSearch) usesPath(e *entry) bool {
+// mayUsePath reports whether an entry has to be searched.
+func (s *pathSearch) mayUsePath(e *entry) bool {
 	if e.mode&fs.ModeSymlink != 0 {
-		return project.RepositoryOf(e.name) == "" && s.isIn([]byte(e.target))
+		return project.RepositoryOf(e.name) == ""
 	}
+	return e.mode.IsRegular() && !s.wasSearched(e) && s.fileOf(e).Matters()
+}
 
-	file := s.fileOf(e)
-	if !e.mode.IsRegular() || s.wasSearched(e) || !file.Matters() {
-		return false
+// finding is the result of searching one entry.
+type finding uint8
+
+const (
+	unread finding = iota
+	hasNoPath
+	hasPath
+	hasWorkerPath
+)
+
+// searchedAtOnce is how many entries are searched in parallel before the findings are looked at.
+const searchedAtOnce = 256
+
+// firstAmong returns the name of the first entry that uses the path, or "".
+func (s *pathSearch) firstAmong(entries []*entry) string {
+	for batch := range slices.Chunk(entries, searchedAtOnce) {
+		for i, found := range s.searchAll(batch) {
+			e := batch[i]
+			switch {
+			case found == hasPath:
+				return e.name
+			case found == hasWorkerPath:
+				s.sawWorkerPath = true
+			case found == hasNoPath && s.showsWrites(e):
+				s.added = append(s.added, s.versionOf(e))
+			}
+		}
+	}
+	return ""
+}
+
+func (s *pathSearch) showsWrites(e *entry) bool {
+	return e.content != nil || dirsend.ShowsWrites(e.stamp, s.listing.sourceOf(e), s.listing.Project.SentAt, s.trusted)
+}
+
+// textBuffers are the buffers of pathSearch.search.
+var textBuffers = sync.Pool{New: func() any { return new([pathuse.MaxTextBytes]byte) }}
+
+func (s *pathSearch) searchAll(entries []*entry) []finding {
+	findings := make([]finding, len(entries))
+	readers := min(runtime.GOMAXPROCS(0), len(entries))
+
+	var reading sync.WaitGroup
+	for first := range readers {
+		reading.Go(func() {
+			for i := first; i < len(entries); i += readers {
+				findings[i] = s.search(entries[i])
+			}
+		})
+	}
+	reading.Wait()
+	return findings
+}
+
+// search may be called concurrently.
+func (s *pathSearch) search(e *entry) finding {
+	if e.mode&fs.ModeSymlink != 0 {
+		if s.isIn([]byte(e.target)) {
+			return hasPath
+		}
+		return unread
 	}
 
 	f, err := os.OpenFile(s.listing.sourceOf(e), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
 	if err != nil {
-		return false
+		return unread
 	}
 	defer f.Close()
 
-	if s.buffer == nil {
-		s.buffer = make([]byte, pathuse.MaxTextBytes)
-	}
-	used := file.UsedText(f, s.buffer)
-	if s.isIn(used) {
-		return true
-	}
-	if pathuse.IsBuildFile(e.name) && workerPath().Match(used) {
-		s.sawWorkerPath = true
-		return false
-	}
+	buffer := textBuffers.Get().(*[pathuse.MaxTextBytes]byte)
+	defer textBuffers.Put(buffer)
 
-	if e.content != nil || dirsend.ShowsWrites(e.stamp, s.listing.sourceOf(e), s.listing.Project.SentAt, s.trusted) {
-		s.added = append(s.added, s.versionOf(e))
+	switch used := s.fileOf(e).UsedText(f, buffer[:]); {
+	case s.isIn(used):
+		return hasPath
+	case pathuse.IsBuildFile(e.name) && workerPath().Match(used):
+		return hasWorkerPath
 	}
-	return false
+	return hasNoPath
 }
 
 func (s *pathSearch) fileOf(e *entry) pathuse.File {
