@@ -16,6 +16,10 @@ const (
 	// minSampleBytes is the least data from which a link's speed is estimated. Less may have
 	// arrived in a single burst.
 	minSampleBytes = 128 << 10
+
+	// slowByteCost is the time per byte above which a link gets large blocks: 25 MB/s. They are about
+	// a sixth smaller, but take twice as long to compress, which would leave a faster link idle.
+	slowByteCost = 40 * time.Nanosecond
 )
 
 // sample is an amount of data, and how long its receiver has waited for it.
@@ -53,8 +57,11 @@ func (l *Links) Accept(req *http.Request) {
 
 	switch {
 	case s.bytes < minSampleBytes:
+	case s.took > time.Duration(s.bytes)*slowByteCost:
+		req.Header.Set(linkHeader, slowLink)
 	case s.took > time.Duration(s.bytes)*minByteCost:
 		req.Header.Set(linkHeader, slowLink)
+		req.Header.Del(blocksHeader)
 	default:
 		req.Header.Set(linkHeader, fastLink)
 	}

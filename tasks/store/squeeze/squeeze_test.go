@@ -222,3 +222,16 @@ func TestHundredsOfTransfersTakeLittleMemory(t *testing.T) {
 		wg.Wait()
 	})
 }
+
+func TestOnlySlowLinksAskForLargeBlocks(t *testing.T) {
+	for byteCost, want := range map[time.Duration]string{8 * time.Nanosecond: "", 80 * time.Nanosecond: largeBlocks} {
+		var links Links
+		links.note("sender", sample{bytes: sampleBytes, took: sampleBytes * byteCost})
+
+		req := httptest.NewRequest(http.MethodGet, "http://sender/", nil)
+		links.Accept(req)
+		if got := req.Header.Get(blocksHeader); got != want || req.Header.Get(linkHeader) != slowLink {
+			t.Errorf("at %v a byte, the headers are %v, want blocks %q on a slow link", byteCost, req.Header, want)
+		}
+	}
+}
