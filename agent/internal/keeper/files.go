@@ -255,13 +255,16 @@ func (r *replica) tendFiles() {
 	}
 }
 
-// fetchAll asks the other keepers once for each missing file. The leader removes a file from the list if all of them
-// have answered that they lack it too.
+// fetchAll asks the other keepers once for each missing file. The leader removes a file from the list
+// if all of them have answered that they lack it too. It doesn't wait for a former keeper that has
+// failed, such as one that a recovery has given up.
 func (r *replica) fetchAll(ctx context.Context) {
 	missing := r.files.lacking()
 	answered := true
+	st := r.current()
 	for _, h := range r.others() {
-		if err := r.fetchFrom(ctx, h.Node, missing); err != nil {
+		isLost := !hasNode(st.hosts(), h.Node) && !r.cfg.Alive(h.Node)
+		if err := r.fetchFrom(ctx, h.Node, missing); err != nil && !isLost {
 			answered = false
 		}
 		missing = slices.DeleteFunc(missing, r.files.store.Has)

@@ -447,6 +447,29 @@ func TestFileThatNoKeeperHasLeavesListWhenAllHaveAnswered(t *testing.T) {
 	})
 }
 
+func TestRecoveryDoesNotWaitForTheFilesOfLostKeepers(t *testing.T) {
+	t.Parallel()
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		hash, survivor := strings.Repeat("ab", 32), c.followers()[0]
+		c.write(journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
+		c.await(func() error {
+			if len(survivor.replica().files.lacking()) == 0 {
+				return errors.New("the file isn't listed yet")
+			}
+			return nil
+		})
+
+		for _, h := range c.hosts {
+			if h != survivor {
+				h.kill()
+				h.suspect.Store(true)
+			}
+		}
+		c.must(survivor.process.Load().Recover(t.Context()))
+		c.awaitComplete(1)
+	})
+}
+
 func TestFullDiskOfOtherKeeperIsErrFull(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.hosts[1].process.Load().handler = server.Func(func(http.ResponseWriter, *http.Request) error { return fmt.Errorf("store: %w", blob.ErrFull) })
