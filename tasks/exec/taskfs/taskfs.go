@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // MaxListedEntries limits how many names are read from a directory that a task may have filled.
@@ -25,10 +26,20 @@ func Failure(what string, err error) error {
 	if errno.DiskFull(err) {
 		text = what + ": the disk with the work directories is full"
 	}
+	if isLostUpload(err) {
+		text = what + ": its stored copy is damaged or was deleted; hint: submit the job again, which uploads it again"
+	}
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() > 0 {
 		text += "; hint: this worker isn't root, so make all files readable by their owner with: chmod -R u+rX"
 	}
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
+}
+
+// isLostUpload reports whether err means that the master no longer has a file of the task. A temporary
+// file is another matter, because the master makes it again.
+func isLostUpload(err error) bool {
+	_, isTemp := errors.AsType[*tasks.TempError](err)
+	return !isTemp && (errors.Is(err, taskerr.ErrBlobNotFound) || errors.Is(err, taskerr.ErrBlobCorrupt))
 }
 
 // MakeRoot makes a directory for work directories. If the directory exists, MakeRoot
