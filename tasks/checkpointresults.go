@@ -51,8 +51,8 @@ type SavedOutput struct {
 	MayRepeat bool     // a program printed after its last save, so that output may be repeated
 }
 
-// Parts returns all blobs that r refers to: its layers and its output. r may be nil.
-func (r *CheckpointResults) Parts() []Content {
+// Blobs returns all blobs that r refers to: its layers and its output. r may be nil.
+func (r *CheckpointResults) Blobs() []Content {
 	switch {
 	case r == nil:
 		return nil

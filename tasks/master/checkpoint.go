@@ -24,7 +24,7 @@ import (
 // copy wins.
 //
 // The replaced copy is kept too, in case the best one is damaged. For copies of at least 128 KiB,
-// the worker only sends the parts that these two copies lack. Other keepers and the next worker
+// the worker only sends the blobs that these two copies lack. Other keepers and the next worker
 // receive a copy in the same way as inputs.
 //
 // The next attempt starts once the last copy has been downloaded. A late copy is accepted as long
@@ -67,7 +67,7 @@ type checkpoint struct {
 	durable   bool
 	problem   string                           // why the latest state wasn't saved, see tasks.SavedCheckpoint
 	transfers map[wire.Key]*checkpointTransfer // downloads in progress, by attempt
-	lostParts []string                         // hashes of results that are gone, but that a worker may assume to be here
+	lostBlobs []string                         // hashes of results that are gone, but that a worker may assume to be here
 }
 
 // of returns the checkpoint of t, creating an empty one if necessary.

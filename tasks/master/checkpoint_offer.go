@@ -95,7 +95,7 @@ func (f *outputFetch) checkpointGivesWay(files demand) bool {
 	}
 
 	c := m.checkpoints.byTask[f.t.ID]
-	hasResults := c != nil && len(c.Copies) > 0 && len(c.Copies[0].Results.Parts()) > 0
+	hasResults := c != nil && len(c.Copies) > 0 && len(c.Copies[0].Results.Blobs()) > 0
 	if !hasResults || c.bytes() < missing {
 		return false
 	}

@@ -156,10 +156,10 @@ type earlierBlobs struct {
 }
 
 func (c *checkpoint) earlierBlobs() earlierBlobs {
-	e := earlierBlobs{handedOver: slices.Clone(c.lostParts)}
+	e := earlierBlobs{handedOver: slices.Clone(c.lostBlobs)}
 	for _, saved := range c.Copies {
-		for _, part := range saved.Results.Parts() {
-			e.handedOver = append(e.handedOver, part.Blob)
+		for _, blob := range saved.Results.Blobs() {
+			e.handedOver = append(e.handedOver, blob.Blob)
 		}
 
 		e.states = append(e.states, saved.Blob)
@@ -179,11 +179,11 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 	for i, saved := range c.Copies {
 		lacksState := store.Gone(*saved.Content())
 
-		c.Copies[i].Results = carried.Without(saved.Results, func(part tasks.Content) bool {
-			isUseless := lacksState || store.Gone(part)
+		c.Copies[i].Results = carried.Without(saved.Results, func(blob tasks.Content) bool {
+			isUseless := lacksState || store.Gone(blob)
 			if isUseless {
-				store.Discard(&part)
-				c.lostParts = append(c.lostParts, part.Blob)
+				store.Discard(&blob)
+				c.lostBlobs = append(c.lostBlobs, blob.Blob)
 			}
 			return isUseless
 		})
@@ -204,18 +204,18 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier earlierBlobs, du
 	}
 
 	var broken error
-	held.Results = carried.Without(results, func(part tasks.Content) bool {
+	held.Results = carried.Without(results, func(blob tasks.Content) bool {
 		if broken != nil {
 			return true
 		}
 
 		var versions []string
-		if output := results.Output.Bytes; output != nil && output.Blob == part.Blob {
+		if output := results.Output.Bytes; output != nil && output.Blob == blob.Blob {
 			versions = earlier.outputs
 		}
 
-		err := x.fetchBlob(ctx, part, versions, durable)
-		isLost := errors.Is(err, taskerr.ErrBlobNotFound) && slices.Contains(earlier.handedOver, part.Blob)
+		err := x.fetchBlob(ctx, blob, versions, durable)
+		isLost := errors.Is(err, taskerr.ErrBlobNotFound) && slices.Contains(earlier.handedOver, blob.Blob)
 		if err != nil && !isLost && !x.m.cfg.Contents.Full(err) {
 			broken = err
 		}
@@ -319,7 +319,7 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 // answerTo returns the answer to the worker for a copy that was stored. If some of its results
 // weren't stored, the answer is CheckpointUnwanted, which makes the worker send all results again.
 func answerTo(reported tasks.CheckpointCopy, kept record.CheckpointCopy) wire.CheckpointAnswer {
-	if len(kept.Results.Parts()) < len(reported.Results.Parts()) {
+	if len(kept.Results.Blobs()) < len(reported.Results.Blobs()) {
 		return wire.CheckpointUnwanted
 	}
 	return wire.CheckpointKept

@@ -113,12 +113,12 @@ func (l *Link) handleCheckpointAnswer(b []byte, to FromMaster) bool {
 }
 
 func appendCheckpointCopy(b []byte, c tasks.CheckpointCopy) []byte {
-	b = appendSavedPart(b, c.Content)
+	b = appendSavedBlob(b, c.Content)
 	return appendNonNegative(b, int64(c.Ran))
 }
 
 func (d *decoder) checkpointCopy() (c tasks.CheckpointCopy) {
-	c.Content = d.savedPart()
+	c.Content = d.savedBlob()
 	c.Ran = time.Duration(d.nonNegative())
 	return c
 }

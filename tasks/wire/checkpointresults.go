@@ -32,17 +32,17 @@ func appendCheckpointResults(b []byte, r *tasks.CheckpointResults) []byte {
 	}
 
 	b = appendBytes(append(b, flags), r.Work)
-	b = appendCounted(b, r.Layers, appendSavedPart)
+	b = appendCounted(b, r.Layers, appendSavedBlob)
 	b = appendTexts(b, r.Unfinished)
 	b = appendTexts(b, r.Remade)
 	if r.Output.Bytes != nil {
-		b = appendSavedPart(b, *r.Output.Bytes)
+		b = appendSavedBlob(b, *r.Output.Bytes)
 	}
 	return b
 }
 
 func (d *decoder) checkpointResults() *tasks.CheckpointResults {
-	const minPartBytes = 66
+	const minBlobBytes = 66
 
 	flags := d.u8()
 	if flags&resultsKnown == 0 {
@@ -51,7 +51,7 @@ func (d *decoder) checkpointResults() *tasks.CheckpointResults {
 
 	r := &tasks.CheckpointResults{}
 	r.Work = d.text()
-	r.Layers = list(d, minPartBytes, d.savedPart)
+	r.Layers = list(d, minBlobBytes, d.savedBlob)
 	r.Unfinished = d.texts()
 	r.Remade = d.texts()
 	r.LacksFiles = flags&resultsLackFiles != 0
@@ -59,17 +59,17 @@ func (d *decoder) checkpointResults() *tasks.CheckpointResults {
 	r.Output.MayRepeat = flags&resultsMayRepeat != 0
 
 	if flags&resultsHaveOutput != 0 {
-		output := d.savedPart()
+		output := d.savedBlob()
 		r.Output.Bytes = &output
 	}
 	return r
 }
 
-func appendSavedPart(b []byte, c tasks.Content) []byte {
+func appendSavedBlob(b []byte, c tasks.Content) []byte {
 	return appendNonNegative(appendBytes(b, c.Blob), c.Size)
 }
 
-func (d *decoder) savedPart() (c tasks.Content) {
+func (d *decoder) savedBlob() (c tasks.Content) {
 	c.Blob = d.text()
 	c.Size = d.nonNegative()
 	if !tasks.IsHash(c.Blob) {

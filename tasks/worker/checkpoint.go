@@ -42,7 +42,7 @@ type checkpoints struct {
 	problem    string      // the last problem passed to Report since the newest copy
 	succeeded  bool        // the attempt has an outcome that needs no checkpoint
 
-	parts savedParts
+	blobs savedBlobs
 }
 
 // newCheckpoints returns the checkpoints of a, or nil if its task has none.
@@ -55,8 +55,8 @@ func newCheckpoints(a *attempt) *checkpoints {
 	c := &checkpoints{a: a}
 	if len(spec.From) > 0 {
 		c.latest = spec.From[0].Blob
-		c.parts.latest = spec.From[0].Results
-		c.parts.atMaster = c.parts.latest.Parts()
+		c.blobs.latest = spec.From[0].Results
+		c.blobs.atMaster = c.blobs.latest.Blobs()
 	}
 	return c
 }
@@ -102,7 +102,7 @@ func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	defer w.mu.Unlock()
 
 	c.problem = ""
-	isRepeated := taken.Blob == c.latest && reflect.DeepEqual(taken.Results, c.parts.latest)
+	isRepeated := taken.Blob == c.latest && reflect.DeepEqual(taken.Results, c.blobs.latest)
 	isUnwanted := c.a.stop.isDropped() || c.a.stop.killed
 	if isRepeated || isUnwanted {
 		w.cfg.Checkpoints.Discard(&taken.Content)
@@ -116,7 +116,7 @@ func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	c.keepFirstLocked(inTransit)
 
 	c.latest = taken.Blob
-	c.parts.latest = taken.Results
+	c.blobs.latest = taken.Results
 	c.waiting = append(c.waiting, taken)
 	if !last { // for the last copy, endLocked decides from the outcome whether it is needed
 		c.sendLocked()
@@ -182,7 +182,7 @@ func (c *checkpoints) keepFirstLocked(n int) {
 		c.discardLocked(&c.waiting[n+i].Content)
 	}
 	c.waiting = c.waiting[:n]
-	c.sweepPartsLocked()
+	c.sweepBlobsLocked()
 
 	if n == 0 {
 		c.reportedOn = nil
@@ -251,10 +251,10 @@ func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answe
 
 	switch answer {
 	case wire.CheckpointKept:
-		c.parts.atMaster = c.waiting[0].Results.Parts()
+		c.blobs.atMaster = c.waiting[0].Results.Blobs()
 		c.sendProblemLocked()
 	case wire.CheckpointUnwanted:
-		c.parts.atMaster = nil
+		c.blobs.atMaster = nil
 	}
 
 	isNewest := len(c.waiting) == 1
@@ -265,7 +265,7 @@ func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answe
 
 	c.discardLocked(&c.waiting[0].Content)
 	c.waiting = c.waiting[1:]
-	c.sweepPartsLocked()
+	c.sweepBlobsLocked()
 	c.continueLocked()
 }
 

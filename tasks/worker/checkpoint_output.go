@@ -118,7 +118,7 @@ func (c *checkpoints) KeepOutput(ctx context.Context, last bool) (tasks.Content,
 	if len(pieces) > 0 {
 		blocks = append(blocks, bytes.NewReader(encodeBlock(pieces)))
 	}
-	return c.KeepPart(ctx, io.MultiReader(blocks...), spooledBytes, last)
+	return c.KeepBlob(ctx, io.MultiReader(blocks...), spooledBytes, last)
 }
 
 // snapshot returns a consistent view of the output so far, as the first spooledBytes of the spool

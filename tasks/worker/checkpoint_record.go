@@ -26,7 +26,7 @@ type checkpointRecord struct {
 	Master   string // node id
 	Detached bool   // see wire.Terms
 	Copy     tasks.CheckpointCopy
-	Parts    []tasks.Content `codec:",omitempty"` // the blobs of Copy.Results that the worker stores
+	Blobs    []tasks.Content `codec:"Parts,omitempty"` // the blobs of Copy.Results that the worker stores
 }
 
 // checkpointRecordID returns the journal's id for the copy of an attempt.
@@ -58,12 +58,12 @@ func (c *checkpoints) record() {
 	}
 	newest := c.waiting[len(c.waiting)-1]
 
-	parts := slices.DeleteFunc(slices.Clone(newest.Results.Parts()), func(part tasks.Content) bool { return !hasBlob(c.parts.held, part) })
+	blobs := slices.DeleteFunc(slices.Clone(newest.Results.Blobs()), func(blob tasks.Content) bool { return !hasBlob(c.blobs.held, blob) })
 
 	w.mu.Unlock()
 	err := w.cfg.Sync(&newest.Content)
-	for _, part := range parts {
-		err = errors.Join(err, w.cfg.Sync(&part))
+	for _, blob := range blobs {
+		err = errors.Join(err, w.cfg.Sync(&blob))
 	}
 	w.mu.Lock()
 
@@ -75,7 +75,7 @@ func (c *checkpoints) record() {
 		return
 	}
 
-	packed, _ := tasks.PackUTC(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest, parts}) // plain fields cannot fail
+	packed, _ := tasks.PackUTC(&checkpointRecord{a.key.Task, a.key.N, a.master, a.isDetached(), newest, blobs}) // plain fields cannot fail
 	value := append([]byte{outcomeVersion}, packed...)
 	w.cfg.Journal.Try(c.logUnrecorded, journal.Record{Kind: kindCheckpoint, ID: checkpointRecordID(a.key), Value: value})
 	c.recorded = newest.Blob
@@ -128,9 +128,9 @@ func (w *Worker) restoreCheckpointsLocked() error {
 		w.cfg.Hold(&rec.Copy.Content)
 		a.checkpoints = &checkpoints{a: a, waiting: []tasks.CheckpointCopy{rec.Copy}, latest: rec.Copy.Blob, recorded: rec.Copy.Blob}
 
-		a.checkpoints.parts.held = rec.Parts
-		for _, part := range rec.Parts {
-			w.cfg.Hold(&part)
+		a.checkpoints.blobs.held = rec.Blobs
+		for _, blob := range rec.Blobs {
+			w.cfg.Hold(&blob)
 		}
 		return nil
 	})

@@ -26,7 +26,7 @@ func valuesOf(t *tasks.Task, o *tasks.Outcome) (blobs []string) {
 	}
 
 	for _, in := range t.Inputs {
-		isHeld := in.Name == opaque.PartPrefix+in.Blob
+		isHeld := in.Name == opaque.ArgumentPrefix+in.Blob
 		if isHeld || strings.HasPrefix(in.Name, opaque.ResultPrefix) {
 			blobs = append(blobs, in.Blob)
 		}

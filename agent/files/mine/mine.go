@@ -54,9 +54,9 @@ type Options struct {
 	// is called if another command is already doing that, so that this one has to wait.
 	Progress func(Progress)
 	Waiting  func()
-	// Found is called with the sizes of the snapshot's top-level directories (parts), and of its
+	// Found is called with the sizes of the snapshot's top-level directories (sections), and of its
 	// largest directories.
-	Found func(parts, largest []catalog.DirSize)
+	Found func(sections, largest []catalog.DirSize)
 	// Withheld is called with the private files and directories that were left out of
 	// installations, if there are any.
 	Withheld func(paths []string)
@@ -167,15 +167,15 @@ func absolute(paths ...string) (result []string) {
 func (o *Options) report(found *survey.Survey) {
 	const largestCount = 8
 
-	var parts []catalog.DirSize
+	var sections []catalog.DirSize
 	var withheld []string
-	for _, p := range found.Parts {
-		parts = append(parts, catalog.DirSize{Path: p.Path, Bytes: p.Root.Bytes()})
+	for _, p := range found.Sections {
+		sections = append(sections, catalog.DirSize{Path: p.Path, Bytes: p.Root.Bytes()})
 		withheld = append(withheld, p.Withheld...)
 	}
 
 	if o.Found != nil {
-		o.Found(parts, found.Largest(largestCount))
+		o.Found(sections, found.Largest(largestCount))
 	}
 	if o.Withheld != nil && len(withheld) > 0 {
 		o.Withheld(withheld)
@@ -189,7 +189,7 @@ func (o *Options) report(found *survey.Survey) {
 
 func (o *Options) reportEntered(store *frozen.Store, found *survey.Survey) {
 	var dirs []catalog.DirSize
-	for _, p := range found.Parts {
+	for _, p := range found.Sections {
 		if !found.IsDiscovered(p) || store.HasFilesOf(p) {
 			continue
 		}
@@ -239,8 +239,8 @@ const maxRescans = 2
 // they were being copied. It returns the snapshot and the survey that it is based on.
 func (o *Options) freezeOneMoment(ctx context.Context, store *frozen.Store, found *survey.Survey) (*frozen.Snapshot, *survey.Survey, error) {
 	for rescans := 0; ; rescans++ {
-		if len(found.Parts) > catalog.MaxParts {
-			return nil, nil, fmt.Errorf("the snapshot would contain %d installations, and the limit is %d; hint: shorten PATH", len(found.Parts), catalog.MaxParts)
+		if len(found.Sections) > catalog.MaxSections {
+			return nil, nil, fmt.Errorf("the snapshot would contain %d installations, and the limit is %d; hint: shorten PATH", len(found.Sections), catalog.MaxSections)
 		}
 		o.reportEntered(store, found)
 

@@ -320,7 +320,7 @@ func (s *Store) Release(c *tasks.Content) {
 //
 // A worker can fetch an input from nodes other than its master:
 //
-//   - GET marks returns a mark for the end of each complete 4 MiB chunk, and one for the end of the
+//   - GET marks returns a mark for the end of each complete span of 4 MiB, and one for the end of the
 //     content. A mark is the CRC-32C (u32) and the SHA-256 (32 bytes) of all bytes up to that
 //     point. For a task's output, the SHA-256 is zero.
 //   - POST receivers?left=BYTES tells the master how much the caller still needs. A worker sends it
@@ -333,7 +333,7 @@ func (s *Store) Release(c *tasks.Content) {
 //   - For an input of 128 KiB to 4 MiB, a worker first requests the blob or its ranges with
 //     Scagent-Peers: 1. It reports to receivers only if the response is 300, which means that other
 //     nodes can supply the input.
-//   - GET checked returns content that the node may still be receiving. Each chunk is sent once it
+//   - GET checked returns content that the node may still be receiving. Each span is sent once it
 //     has matched its mark, and the caller must compare it with the marks from its own master. The
 //     only supported range is bytes=N-. With Scagent-Unchecked: 1, the node sends the bytes as it
 //     receives them. The header Scagent-Has says how many bytes the node has.

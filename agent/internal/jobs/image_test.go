@@ -51,8 +51,8 @@ func TestFullKeepersNameTheLargestDirectoriesOfSnapshot(t *testing.T) {
 	listingHash := strings.Repeat("a", 64)
 	keeper := listingKeeper{path: filepath.Join(t.TempDir(), listingHash)}
 	listing := catalog.Listing{
-		Parts:   []catalog.Part{{Path: "/"}},
-		Largest: []catalog.DirSize{{Path: "/opt/cuda", Bytes: 5e9}, {Path: "/usr/share", Bytes: 2e9}},
+		Sections: []catalog.Section{{Path: "/"}},
+		Largest:  []catalog.DirSize{{Path: "/opt/cuda", Bytes: 5e9}, {Path: "/usr/share", Bytes: 2e9}},
 	}
 	if err := os.WriteFile(keeper.path, listing.Encode(), 0o600); err != nil {
 		t.Fatal(err)

@@ -138,7 +138,7 @@ func (f *files) upload(ctx context.Context, name, path string) (tasks.Content, e
 // linkOrCopy uploads the file at path. A large file that holds a serialized value is hard-linked
 // instead, if possible. Other files are always copied, because the user's program may change them.
 func (f *files) linkOrCopy(ctx context.Context, name, path string) (tasks.Content, error) {
-	if st, err := os.Stat(path); err == nil && st.Size() >= minLinkedBytes && strings.HasPrefix(name, opaque.PartPrefix) {
+	if st, err := os.Stat(path); err == nil && st.Size() >= minLinkedBytes && strings.HasPrefix(name, opaque.ArgumentPrefix) {
 		if hash, size, err := f.client.PutLinkedBlob(ctx, path); err == nil {
 			return tasks.Content{Blob: hash, Size: size}, nil
 		}

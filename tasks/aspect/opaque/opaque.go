@@ -22,12 +22,12 @@ const (
 	Variable   = "SCAGENT_RESULT_FILE"
 	ResultName = ".scagent-result"
 
-	// PartPrefix is the name prefix of input files that a call only reads. The worker need not copy
+	// ArgumentPrefix is the name prefix of input files that a call only reads. The worker need not copy
 	// them.
-	PartPrefix = ".scagent-part-"
+	ArgumentPrefix = ".scagent-part-"
 	// ResultPrefix is the name prefix of read-only inputs that are results of other calls, and were
 	// passed on by the caller.
-	ResultPrefix = PartPrefix + "result-"
+	ResultPrefix = ArgumentPrefix + "result-"
 
 	// UnpackedVariable is the environment variable that is set to UnpackedName when a process
 	// starts for the calls of a client package. The code in some stored jobs then writes the

@@ -146,14 +146,14 @@ func (img *image) showInstallationsInProject(t *tasks.Task, box *sandbox.Box) (r
 	}
 
 	var made []string
-	for _, part := range img.Listing.Parts {
-		name := nameInProject(t.Project, part.Path)
+	for _, section := range img.Listing.Sections {
+		name := nameInProject(t.Project, section.Path)
 		if name == "" || !isMissingOrEmpty(project, name) {
 			continue
 		}
 
 		made = append(made, makeDirs(project, name)...)
-		box.Project.Uncovered = append(box.Project.Uncovered, part.Path)
+		box.Project.Uncovered = append(box.Project.Uncovered, section.Path)
 	}
 
 	return func() {

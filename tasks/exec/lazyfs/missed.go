@@ -79,7 +79,7 @@ func (u *Use) ReportMisses(digest string, hasSucceeded bool) string {
 		return ""
 	}
 
-	slices.SortStableFunc(of.pending, func(a, b catalog.Miss) int { return cmp.Compare(v.depthInPart(a.Path), v.depthInPart(b.Path)) })
+	slices.SortStableFunc(of.pending, func(a, b catalog.Miss) int { return cmp.Compare(v.depthInSection(a.Path), v.depthInSection(b.Path)) })
 	text, count := catalog.EncodeMisses(digest, of.pending)
 	if hasSucceeded {
 		of.pending = of.pending[count:]
@@ -87,12 +87,12 @@ func (u *Use) ReportMisses(digest string, hasSucceeded bool) string {
 	return text
 }
 
-// depthInPart returns how deep file is inside one of the snapshot's parts, or 0 if it is outside
-// them all, where no files were uploaded. A file that is missing deep inside a part is most likely
+// depthInSection returns how deep file is inside one of the snapshot's sections, or 0 if it is outside
+// them all, where no files were uploaded. A file that is missing deep inside a section is most likely
 // missing on the submitter's host too.
-func (v *view) depthInPart(file string) int {
+func (v *view) depthInSection(file string) int {
 	for dir := path.Dir(file); dir != "/"; dir = path.Dir(dir) {
-		if v.parts[dir] {
+		if v.sections[dir] {
 			return strings.Count(file[len(dir):], "/")
 		}
 	}

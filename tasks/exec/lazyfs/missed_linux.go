@@ -80,7 +80,7 @@ func (f *fileSystem) forgetMisses() {
 // trigger the same lookup.
 func (v *view) noteMiss(thread int, file string) (askAgain bool) {
 	dir, isListing := strings.CutSuffix(file, "/")
-	if isListing && v.depthInPart(file) > 0 {
+	if isListing && v.depthInSection(file) > 0 {
 		return false
 	}
 

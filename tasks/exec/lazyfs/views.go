@@ -116,9 +116,9 @@ func (vs *Views) startLocked(key viewKey, l *catalog.Listing) (*view, error) {
 
 	v := &view{views: vs, key: key, root: root, source: vs.cfg.Open(key.master, key.listing), uses: map[*Use]bool{}}
 	v.misses = map[tasks.ID]*runMisses{}
-	v.parts = map[string]bool{}
-	for _, part := range l.Parts {
-		v.parts[part.Path] = true
+	v.sections = map[string]bool{}
+	for _, section := range l.Sections {
+		v.sections[section.Path] = true
 	}
 
 	v.ctx, v.cancel = context.WithCancel(context.Background())
@@ -184,14 +184,14 @@ type server interface {
 
 // view is a mount of one snapshot from one master, shared by all tasks that use it.
 type view struct {
-	views  *Views
-	key    viewKey
-	root   *catalog.Node
-	parts  map[string]bool // the paths of the snapshot's parts
-	source Source
-	server server // nil with Config.Unmounted
-	ctx    context.Context
-	cancel context.CancelFunc
+	views    *Views
+	key      viewKey
+	root     *catalog.Node
+	sections map[string]bool // the paths of the snapshot's sections
+	source   Source
+	server   server // nil with Config.Unmounted
+	ctx      context.Context
+	cancel   context.CancelFunc
 
 	holds   int // guarded by Views.mu
 	closing sync.Once

@@ -25,7 +25,7 @@
 // # Snapshots
 //
 // A snapshot of the submitter's software (-image mine) is normally mounted by package lazyfs,
-// without unpacking it. On a host without FUSE, each part of the snapshot is unpacked into a cache
+// without unpacking it. On a host without FUSE, each section of the snapshot is unpacked into a cache
 // entry and used as a layer. A new entry hard-links unchanged files from the previous entry for the
 // same path, whose files are listed in kept/versions.
 //

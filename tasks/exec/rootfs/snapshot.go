@@ -11,7 +11,7 @@ import (
 )
 
 // acquireSnapshot returns the image for a snapshot. It mounts the snapshot through package lazyfs
-// or, on a host without FUSE, unpacks its parts.
+// or, on a host without FUSE, unpacks its sections.
 func (c *Cache) acquireSnapshot(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVariant) (*Image, error) {
 	l, err := readListing(ctx, a, &v.Layers[0])
 	if err != nil {
@@ -21,7 +21,7 @@ func (c *Cache) acquireSnapshot(ctx context.Context, a *tasks.Attempt, v *tasks.
 	img := &Image{Label: tasks.OneLine(a.Task.Image.Name, 100), Listing: l}
 	img.View, err = c.views.Use(a, v.Layers[0].Blob, l)
 	if errors.Is(err, lazyfs.ErrNoFUSE) {
-		err = c.holdParts(ctx, a, img)
+		err = c.holdSections(ctx, a, img)
 	}
 	return img, err
 }

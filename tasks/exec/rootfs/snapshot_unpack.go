@@ -28,29 +28,29 @@ import (
 // others are unpacked.
 const packsAtOnce = 3
 
-// versionsFile returns the path of the file that lists the fileVersion of every file in a part.
+// versionsFile returns the path of the file that lists the fileVersion of every file in a section.
 func versionsFile(dir string) string { return filepath.Join(dircache.Kept(dir), "versions") }
 
 // fileVersion hashes the path, the content, the mode and the time of a file.
 type fileVersion [16]byte
 
-// partUnpacking is the job of unpacking one part of a snapshot. The agent can safely write the
-// files itself, without a helper: the part's catalogs contain only plain names, each once, so no
+// sectionUnpacking is the job of unpacking one section of a snapshot. The agent can safely write the
+// files itself, without a helper: the section's catalogs contain only plain names, each once, so no
 // path can lead through a symbolic link.
-type partUnpacking struct {
+type sectionUnpacking struct {
 	cache       *Cache
 	attempt     *tasks.Attempt
-	part        *catalog.Part
+	section     *catalog.Section
 	label, step string
 }
 
-// partTree is the state of one try at unpacking a part.
-type partTree struct {
-	*partUnpacking
+// sectionTree is the state of one try at unpacking a section.
+type sectionTree struct {
+	*sectionUnpacking
 	root string
 	used usage
 
-	earlierRoot string               // root of the cache entry with an earlier version of the part
+	earlierRoot string               // root of the cache entry with an earlier version of the section
 	earlier     map[fileVersion]bool // the files in earlierRoot
 	versions    []byte
 
@@ -71,18 +71,18 @@ type packFile interface {
 	io.Closer
 }
 
-func (u *partUnpacking) run(ctx context.Context, b *dircache.Build) error {
+func (u *sectionUnpacking) run(ctx context.Context, b *dircache.Build) error {
 	b.SetStep(u.step)
 
-	t := &partTree{partUnpacking: u, root: rootDir(b.Dir()), byPack: map[int][]placedEntry{}, packs: map[string]packFile{}}
+	t := &sectionTree{sectionUnpacking: u, root: rootDir(b.Dir()), byPack: map[int][]placedEntry{}, packs: map[string]packFile{}}
 	defer t.closePacks()
 	t.findEarlier()
 
-	if t.earlier == nil && u.cache.cfg.Budget != nil && !u.cache.cfg.Budget.CanFree(u.part.Bytes) {
+	if t.earlier == nil && u.cache.cfg.Budget != nil && !u.cache.cfg.Budget.CanFree(u.section.Bytes) {
 		return syscall.ENOSPC
 	}
 
-	top, err := catalog.Decode(u.part.Top)
+	top, err := catalog.Decode(u.section.Top)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (u *partUnpacking) run(ctx context.Context, b *dircache.Build) error {
 // findEarlier finds the most recently used cache entry with the same label, so that its unchanged
 // files can be linked. It doesn't hold that entry: if the entry is evicted, the files come from the
 // packs instead.
-func (t *partTree) findEarlier() {
+func (t *sectionTree) findEarlier() {
 	var latest time.Time
 	var dir string
 	for _, e := range t.cache.dirs.Entries() {
@@ -128,7 +128,7 @@ func (t *partTree) findEarlier() {
 
 // layOut creates the directories and symbolic links below dir, and passes each regular file to
 // noteFile.
-func (t *partTree) layOut(ctx context.Context, dir string, entries []catalog.Entry) error {
+func (t *sectionTree) layOut(ctx context.Context, dir string, entries []catalog.Entry) error {
 	for i := range entries {
 		e := placedEntry{dir + "/" + entries[i].Name, &entries[i]}
 		if err := cmp.Or(context.Cause(ctx), t.count(e.Entry)); err != nil {
@@ -151,26 +151,26 @@ func (t *partTree) layOut(ctx context.Context, dir string, entries []catalog.Ent
 	return nil
 }
 
-func (t *partTree) count(e *catalog.Entry) error {
+func (t *sectionTree) count(e *catalog.Entry) error {
 	t.used.Files++
 	t.used.Bytes += e.Content.Size
 
 	if cfg := &t.cache.cfg; t.used.Files > cfg.ImageFiles || t.used.Bytes > cfg.ImageBytes {
-		return fmt.Errorf("%.200s is too large for a worker without FUSE; hint: leave out directories with -image-exclude", t.part.Path)
+		return fmt.Errorf("%.200s is too large for a worker without FUSE; hint: leave out directories with -image-exclude", t.section.Path)
 	}
 	return nil
 }
 
 // give changes the owner of a new entry to the user who owns images. made is the error from
 // creating the entry, and is returned if it isn't nil.
-func (t *partTree) give(path string, made error) error {
+func (t *sectionTree) give(path string, made error) error {
 	if made != nil || t.cache.uid == os.Geteuid() {
 		return made
 	}
 	return os.Lchown(t.root+path, t.cache.uid, t.cache.gid)
 }
 
-func (t *partTree) makeDir(ctx context.Context, dir placedEntry) error {
+func (t *sectionTree) makeDir(ctx context.Context, dir placedEntry) error {
 	if err := t.give(dir.path, os.Mkdir(t.root+dir.path, 0o700)); err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (t *partTree) makeDir(ctx context.Context, dir placedEntry) error {
 	}
 	t.dirs = append(t.dirs, dir)
 
-	entries, err := t.part.EntriesOf(dir.Entry, func(c catalog.Packed) ([]byte, error) {
+	entries, err := t.section.EntriesOf(dir.Entry, func(c catalog.Packed) ([]byte, error) {
 		var b bytes.Buffer
 		err := t.extract(ctx, &b, dir.Content.Pack, &c)
 		return b.Bytes(), err
@@ -192,7 +192,7 @@ func (t *partTree) makeDir(ctx context.Context, dir placedEntry) error {
 
 // noteFile hard-links a file from the earlier cache entry if it is unchanged, and otherwise queues
 // it for extractAll.
-func (t *partTree) noteFile(e placedEntry) {
+func (t *sectionTree) noteFile(e placedEntry) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d:%d %x %o %d %s", t.cache.uid, t.cache.gid, e.Content.Sum, e.Mode, e.Modified, e.path))
 	version := fileVersion(sum[:])
 	t.versions = append(t.versions, version[:]...)
@@ -208,13 +208,13 @@ func isUnchanged(path string, e *catalog.Entry) bool {
 	return err == nil && info.Mode().IsRegular() && info.Size() == e.Content.Size && info.ModTime().UnixNano() == e.Modified
 }
 
-func (t *partTree) extractAll(ctx context.Context) error {
+func (t *sectionTree) extractAll(ctx context.Context) error {
 	packs, ctx := errgroup.WithContext(ctx)
 	packs.SetLimit(packsAtOnce)
 
 	for number, files := range t.byPack {
 		packs.Go(func() error {
-			defer t.closePack(t.part.Packs[number].Hash)
+			defer t.closePack(t.section.Packs[number].Hash)
 
 			buffered := bufio.NewWriterSize(nil, 256<<10)
 			for _, e := range files {
@@ -228,7 +228,7 @@ func (t *partTree) extractAll(ctx context.Context) error {
 	return packs.Wait()
 }
 
-func (t *partTree) writeFile(ctx context.Context, e placedEntry, buffered *bufio.Writer) error {
+func (t *sectionTree) writeFile(ctx context.Context, e placedEntry, buffered *bufio.Writer) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -239,7 +239,7 @@ func (t *partTree) writeFile(ctx context.Context, e placedEntry, buffered *bufio
 	}
 
 	buffered.Reset(f)
-	if c := t.part.Locate(&e.Content); c.Size > 0 {
+	if c := t.section.Locate(&e.Content); c.Size > 0 {
 		err = t.extract(ctx, buffered, e.Content.Pack, &c)
 	}
 	if err := cmp.Or(err, buffered.Flush(), f.Chmod(e.Mode.Perm()|0o400), f.Close()); err != nil {
@@ -250,7 +250,7 @@ func (t *partTree) writeFile(ctx context.Context, e placedEntry, buffered *bufio
 	return t.give(e.path, nil)
 }
 
-func (t *partTree) extract(ctx context.Context, to io.Writer, number int, c *catalog.Packed) error {
+func (t *sectionTree) extract(ctx context.Context, to io.Writer, number int, c *catalog.Packed) error {
 	pack, err := t.openPack(ctx, number)
 	if err != nil {
 		return err
@@ -259,8 +259,8 @@ func (t *partTree) extract(ctx context.Context, to io.Writer, number int, c *cat
 }
 
 // openPack downloads a pack if necessary. One goroutine at a time uses each pack.
-func (t *partTree) openPack(ctx context.Context, number int) (packFile, error) {
-	pack, isListed := t.part.Packs[number]
+func (t *sectionTree) openPack(ctx context.Context, number int) (packFile, error) {
+	pack, isListed := t.section.Packs[number]
 	if !isListed {
 		return nil, fmt.Errorf("%w: it lacks pack %d", catalog.ErrBad, number)
 	}
@@ -291,7 +291,7 @@ func (t *partTree) openPack(ctx context.Context, number int) (packFile, error) {
 	return f, nil
 }
 
-func (t *partTree) closePack(hash string) {
+func (t *sectionTree) closePack(hash string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
@@ -301,7 +301,7 @@ func (t *partTree) closePack(hash string) {
 	}
 }
 
-func (t *partTree) closePacks() {
+func (t *sectionTree) closePacks() {
 	for hash := range t.packs {
 		t.closePack(hash)
 	}

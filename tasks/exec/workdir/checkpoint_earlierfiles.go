@@ -27,13 +27,13 @@ type earlierFiles struct {
 }
 
 // inherit restores the results that were saved with a checkpoint: it unpacks the earlier attempts'
-// files and replays their printed output. parts are the opened blobs of r.Parts.
-func (d *Dir) inherit(ctx context.Context, r *tasks.CheckpointResults, parts []io.Reader) error {
+// files and replays their printed output. blobs are the opened blobs of r.Blobs.
+func (d *Dir) inherit(ctx context.Context, r *tasks.CheckpointResults, blobs []io.Reader) error {
 	c := d.carrier
 	c.inherited = *r
 
 	if len(r.Layers) > 0 {
-		if err := d.unpackLayers(ctx, r.Layers, parts); err != nil {
+		if err := d.unpackLayers(ctx, r.Layers, blobs); err != nil {
 			return err
 		}
 	}
@@ -45,7 +45,7 @@ func (d *Dir) inherit(ctx context.Context, r *tasks.CheckpointResults, parts []i
 	if r.Output.Bytes == nil {
 		return nil
 	}
-	return c.saver.ReplayOutput(ctx, parts[len(r.Layers)])
+	return c.saver.ReplayOutput(ctx, blobs[len(r.Layers)])
 }
 
 func (d *Dir) unpackLayers(ctx context.Context, contents []tasks.Content, trees []io.Reader) (err error) {

@@ -89,7 +89,7 @@ func (ls *layers) update(ctx context.Context, saver ResultSaver, wanted madeFile
 
 	for _, l := range slices.Backward(ls.withoutSmallest()) {
 		current := l.current(wanted, covered)
-		if 2*current.bytes() < l.files.bytes() || !saver.HasPart(l.content) {
+		if 2*current.bytes() < l.files.bytes() || !saver.HasBlob(l.content) {
 			continue
 		}
 
@@ -103,7 +103,7 @@ func (ls *layers) update(ctx context.Context, saver ResultSaver, wanted madeFile
 	if len(missing) > 0 {
 		added := layer{files: missing}
 		err := piped(missing.pack, func(r io.Reader) (err error) {
-			added.content, err = saver.KeepPart(ctx, r, missing.bytes(), last)
+			added.content, err = saver.KeepBlob(ctx, r, missing.bytes(), last)
 			return err
 		})
 		if err != nil {

@@ -43,7 +43,7 @@ func (d *Dir) restoreCopy(ctx context.Context, a *tasks.Attempt, files checkpoin
 	results := d.carrier.inheritable(saved.Results)
 
 	var blobs []io.Reader
-	for _, content := range append([]tasks.Content{saved.Content}, results.Parts()...) {
+	for _, content := range append([]tasks.Content{saved.Content}, results.Blobs()...) {
 		r, err := a.Open(ctx, &content)
 		if err != nil {
 			return err

@@ -23,11 +23,11 @@ import (
 // (tasks.CheckpointResults) with each copy.
 type ResultSaver interface {
 	// SaveWithResults saves a copy as Save does, and calls results after it has read r. Only
-	// results may call KeepPart, HasPart and KeepOutput.
+	// results may call KeepBlob, HasBlob and KeepOutput.
 	SaveWithResults(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool, results func() (*tasks.CheckpointResults, error)) error
 
-	KeepPart(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error)
-	HasPart(tasks.Content) bool // reports whether a part of an earlier copy can be reused
+	KeepBlob(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error)
+	HasBlob(tasks.Content) bool // reports whether a blob of an earlier copy can be reused
 	KeepOutput(ctx context.Context, last bool) (tasks.Content, error)
 
 	// AwaitOutput waits until the worker has received everything that the program printed up to lag

@@ -36,7 +36,7 @@ type relay struct {
 	blobs     map[string][]byte
 	from      []tasks.CheckpointCopy
 	sentBytes int
-	maxBytes  int64  // of a part; 0: no limit
+	maxBytes  int64  // of a blob; 0: no limit
 	cancel    func() // of the running attempt
 }
 
@@ -48,9 +48,9 @@ func inRelay(t *testing.T, test func(*relay)) {
 
 func (r *relay) PrintedAt() time.Time                       { return time.Time{} }
 func (r *relay) AwaitOutput(context.Context, time.Duration) {}
-func (r *relay) HasPart(c tasks.Content) bool               { return r.blobs[c.Blob] != nil }
+func (r *relay) HasBlob(c tasks.Content) bool               { return r.blobs[c.Blob] != nil }
 
-func (r *relay) KeepPart(_ context.Context, from io.Reader, size int64, _ bool) (tasks.Content, error) {
+func (r *relay) KeepBlob(_ context.Context, from io.Reader, size int64, _ bool) (tasks.Content, error) {
 	if r.maxBytes > 0 && size > r.maxBytes {
 		return tasks.Content{}, io.ErrShortWrite
 	}
@@ -64,7 +64,7 @@ func (r *relay) KeepPart(_ context.Context, from io.Reader, size int64, _ bool) 
 
 func (r *relay) SaveWithResults(ctx context.Context, from io.Reader, size int64, _ time.Duration, last bool, results func() (*tasks.CheckpointResults, error)) (err error) {
 	var saved tasks.CheckpointCopy
-	if saved.Content, err = r.KeepPart(ctx, from, size, last); err != nil {
+	if saved.Content, err = r.KeepBlob(ctx, from, size, last); err != nil {
 		return err
 	}
 

@@ -312,7 +312,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, in *
 // reports whether it did. That is safe because the process only reads such files.
 func (d *Dir) linkValue(root *os.Root, name string, from io.Reader) bool {
 	cached, isCached := from.(interface{ LinkTo(path string) bool }) // not offered if the process runs as another user
-	isValue := d.ofCall && strings.HasPrefix(name, opaque.PartPrefix) && path.Base(name) == name
+	isValue := d.ofCall && strings.HasPrefix(name, opaque.ArgumentPrefix) && path.Base(name) == name
 	return isCached && isValue && cached.LinkTo(filepath.Join(root.Name(), name))
 }
 

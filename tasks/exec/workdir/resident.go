@@ -56,13 +56,13 @@ type Resident struct {
 	spec *process.Spec
 	work *os.Root // the work directory, as the process sees it
 
-	baseline *baseline
-	project  *residentProject // may be nil
-	placed   placedInputs     // the current call's inputs
-	spoiled  error            // the error from Reset in CleanForNextCall, which Reset returns again
-	parts    partCopies
-	unpacked map[string]changes.Stamp // the files listed in opaque.UnpackedName, as they were unpacked
-	linked   []io.Closer              // the cached files to which the current call has links
+	baseline  *baseline
+	project   *residentProject // may be nil
+	placed    placedInputs     // the current call's inputs
+	spoiled   error            // the error from Reset in CleanForNextCall, which Reset returns again
+	arguments argumentCopies
+	unpacked  map[string]changes.Stamp // the files listed in opaque.UnpackedName, as they were unpacked
+	linked    []io.Closer              // the cached files to which the current call has links
 
 	call      *tasks.Task // the current call
 	discarded string      // the call's first file that isn't an output, or that is outside its project
@@ -74,7 +74,7 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 	d.caches.KeepNew()
 	d.caches.LinkMixed()
 
-	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s), parts: partCopies{}}
+	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s), arguments: argumentCopies{}}
 	if home.lower != nil {
 		home.seen = s.Box.Merged()
 	}
@@ -103,7 +103,7 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 		return nil, internal("work directory", err)
 	}
 
-	r := &Resident{dir: d, spec: s, work: work, baseline: b, parts: home.parts}
+	r := &Resident{dir: d, spec: s, work: work, baseline: b, arguments: home.arguments}
 	if d.baseline == nil {
 		home.discard = r.discard
 		r.unpacked = r.readUnpacked()
@@ -111,7 +111,7 @@ func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 	}
 
 	home.discard = func(name string) { r.discardFromHome(home.storedRoot, name) }
-	r.project = &residentProject{area: &area{stored: d.path, seen: d.path, parts: home.parts}}
+	r.project = &residentProject{area: &area{stored: d.path, seen: d.path, arguments: home.arguments}}
 	if err := r.project.takeOver(d, b); err != nil {
 		r.Close()
 		return nil, internal("work directory", err)
@@ -143,7 +143,7 @@ func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
 	r.placed = nil
 	r.call = a.Task
-	r.removeOtherParts(a.Task)
+	r.removeOtherArguments(a.Task)
 
 	callee := a.Task.Callee
 	if len(callee.OwnInputs) == 0 {
@@ -156,7 +156,7 @@ func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 		t.Tree = nil
 	}
 
-	present, err := r.placeParts(ctx, a, t.Inputs)
+	present, err := r.placeArguments(ctx, a, t.Inputs)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ type area struct {
 
 	apart string // a subdirectory that belongs to another area; may be empty
 
-	parts partCopies // skipped here, because the Resident manages them
+	arguments argumentCopies // skipped here, because the Resident manages them
 
 	discard func(name string) // called for each new or changed file; may be nil
 }
@@ -66,8 +66,8 @@ func (b *baseline) record(a *area, earlier *changes.Snapshot) (err error) {
 
 func (a *area) skips(name string) bool {
 	base := path.Base(name)
-	_, isPart := a.parts[base]
-	return isPart || name == a.apart || base == project.BytecodeCache
+	_, isArgument := a.arguments[base]
+	return isArgument || name == a.apart || base == project.BytecodeCache
 }
 
 // look returns the changes since the last call of settle.

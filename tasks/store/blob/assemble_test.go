@@ -165,7 +165,7 @@ func edited(b []byte, text string) []byte {
 }
 
 // markedBytes is the size of a blob that has more than one mark.
-const markedBytes = chunkBytes + 100_001
+const markedBytes = spanBytes + 100_001
 
 // editBytes is the most that an edit of such a blob may cost.
 const editBytes = markedBytes / 100
@@ -416,7 +416,7 @@ func TestNextPullContinuesAfterAnOutage(t *testing.T) {
 				l := newMeteredLink(t)
 				to := openWithBases(t, t.TempDir())
 				content := noise(markedBytes)
-				l.breakAt = chunkBytes
+				l.breakAt = spanBytes
 				if isDamaged {
 					l.alter = func(_ string, body []byte) { body[0]++ }
 				}
@@ -428,7 +428,7 @@ func TestNextPullContinuesAfterAnOutage(t *testing.T) {
 				l.alter = nil
 				l.mustPull(t, to, "a", content)
 				if !isDamaged {
-					l.wantBytes(t, 0, markedBytes-chunkBytes+2000)
+					l.wantBytes(t, 0, markedBytes-spanBytes+2000)
 				}
 			})
 		})

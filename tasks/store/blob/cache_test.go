@@ -155,7 +155,7 @@ func TestFetchedBlobThatIsPutStays(t *testing.T) {
 func TestBlobWithOneUserIsMovedAndCached(t *testing.T) {
 	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
 	url, gets := counted(t, from)
-	b := noise(chunkBytes + 7)
+	b := noise(spanBytes + 7)
 	mustPut(t, from, b)
 	path := filepath.Join(t.TempDir(), "input")
 
@@ -192,7 +192,7 @@ func TestBlobWithOneUserIsMovedAndCached(t *testing.T) {
 func TestBlobWithTwoUsersIsNotMoved(t *testing.T) {
 	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
 	url, gets := counted(t, from)
-	b := noise(chunkBytes + 1)
+	b := noise(spanBytes + 1)
 	mustPut(t, from, b)
 	first, second := mustFetch(t, to, url, b), mustFetch(t, to, url, b)
 	if moved, err := first.MoveTo(filepath.Join(t.TempDir(), "x")); moved || err != nil {
@@ -215,7 +215,7 @@ func TestChangedInputIsNotCached(t *testing.T) {
 		func(path string) error { return os.Truncate(path, 7) },
 		func(path string) error { return os.Truncate(path, 10*BulkBytes) },
 	} {
-		b := noise(chunkBytes + 1 + i)
+		b := noise(spanBytes + 1 + i)
 		mustPut(t, from, b)
 		h := mustFetch(t, to, url, b)
 		path := filepath.Join(t.TempDir(), "input")
@@ -245,7 +245,7 @@ func TestWithoutACacheEachFetchDownloads(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer to.Close()
-	b := noise(chunkBytes + 1)
+	b := noise(spanBytes + 1)
 	mustPut(t, from, b)
 	for range 2 {
 		h := mustFetch(t, to, url, b)
@@ -274,7 +274,7 @@ func forger(t *testing.T, hash string, forged []byte) (url string) {
 }
 
 func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
-	for _, size := range []int{1000, chunkBytes + 1} {
+	for _, size := range []int{1000, spanBytes + 1} {
 		truth, forged := noise(size), noise(size + 1)[:size]
 		honest := mustOpen(t, t.TempDir())
 		mustPut(t, honest, truth)
@@ -284,7 +284,7 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 			to := mustOpen(t, t.TempDir())
 			h, err := to.fetchFrom(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil)
 			switch {
-			case size <= chunkBytes:
+			case size <= spanBytes:
 				if !errors.Is(err, ErrCorrupt) {
 					t.Errorf("Fetch of a small forged blob = %v, want ErrCorrupt", err)
 				}
@@ -315,7 +315,7 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 func TestLargeBlobIsComparedWithItsChecksum(t *testing.T) {
 	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
 	url, _ := counted(t, from)
-	b := noise(chunkBytes + BulkBytes)
+	b := noise(spanBytes + BulkBytes)
 	mustPut(t, from, b)
 	spoil(t, from.blobs[sum(b)].path, BulkBytes)
 	if _, err := to.fetchFrom(t.Context(), bulkClient(), url+sum(b), sum(b), int64(len(b)), nil); !errors.Is(err, ErrCorrupt) {
@@ -327,12 +327,12 @@ func TestLargeBlobIsComparedWithItsChecksum(t *testing.T) {
 }
 
 func TestLargeBlobOfAnEarlierVersionIsComparedWithItsHash(t *testing.T) {
-	b := noise(chunkBytes + 5)
+	b := noise(spanBytes + 5)
 	for _, c := range []struct {
 		name string
 		body []byte
 		want error
-	}{{"right data", b, nil}, {"wrong data", noise(chunkBytes + 6)[:chunkBytes+5], ErrCorrupt}} {
+	}{{"right data", b, nil}, {"wrong data", noise(spanBytes + 6)[:spanBytes+5], ErrCorrupt}} {
 		t.Run(c.name, func(t *testing.T) {
 			to := mustOpen(t, t.TempDir())
 			srv := server(t, to, func(http.Handler) http.Handler {

@@ -51,7 +51,7 @@ func (l *lan) withEarlierVersion(name string, master *node) *node {
 	n := l.node(name)
 	n.loadBases(CachedBases)
 
-	old := slices.Concat(large()[addedBytes/2:chunkBytes], large()[chunkBytes+addedBytes/2:])
+	old := slices.Concat(large()[addedBytes/2:spanBytes], large()[spanBytes+addedBytes/2:])
 	newMeteredLink(l.t).fetch(l.t, n.Store, master.name, old)
 	return n
 }

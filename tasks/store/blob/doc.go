@@ -27,7 +27,7 @@
 // # Integrity
 //
 // SHA-256 is slower than the kernel's copying, so a large blob is hashed once, by Put or Download,
-// and not in every transfer. The same pass computes a CRC-32C checksum. After each 4 MiB chunk, the
+// and not in every transfer. The same pass computes a CRC-32C checksum. After each span of 4 MiB, the
 // Store records the checksum and the hash of the data so far. This pair is called a mark. The
 // guarantees are:
 //
@@ -62,7 +62,7 @@
 //     (Report, peers.go, bypass.go).
 //   - A download can copy what it has in common with blobs that are already stored, called bases
 //     (Kin). It finds equal files by their hashes, and compares the chunks of a changed file with those
-//     of the file at the same path. Those chunks come from package chunk, and are unrelated to marks.
+//     of the file at the same path. Package chunk cuts them.
 //   - A broken download reconnects by itself, and a later call can resume it (download.go).
 //   - If the disk is full, an incoming blob asks for space (Config.MakeRoom), and continues if it gets
 //     some.

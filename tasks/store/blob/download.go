@@ -21,7 +21,7 @@ import (
 )
 
 // After a broken connection, a download continues where it stopped. It fails after fetchTries
-// connections in a row that brought no data. Once it has received a whole chunk, it also keeps
+// connections in a row that brought no data. Once it has received a whole span, it also keeps
 // trying for fetchIdle, which is long enough for the sender to restart.
 //
 // If the sender of a result goes silent and another worker could compute the result again, the
@@ -88,7 +88,7 @@ type download struct {
 // creates an empty file.
 func (s *Store) beginDownload(r *Request) (d *download, err error) {
 	d = s.newDownload(r)
-	d.inbound = s.takePart(r.Name)
+	d.inbound = s.takePartial(r.Name)
 
 	if d.inbound == nil {
 		if d.inbound, err = s.begin(r.Name + "-"); err != nil {
@@ -105,7 +105,7 @@ func (s *Store) beginDownload(r *Request) (d *download, err error) {
 // newDownload returns a download without a file.
 func (s *Store) newDownload(r *Request) *download {
 	// The members of a tree follow each other closely, so they share connections unless they have marks.
-	isBulk := r.Size >= BulkBytes && (!r.isMember || r.Size > chunkBytes)
+	isBulk := r.Size >= BulkBytes && (!r.isMember || r.Size > spanBytes)
 
 	d := &download{inbound: &inbound{s: s}, Request: r, route: r.From(r.Name, isBulk), total: r.Size, piece: downloadPieceBytes}
 	d.from = d.route.URL
@@ -115,9 +115,9 @@ func (s *Store) newDownload(r *Request) *download {
 	return d
 }
 
-// takePart opens the partial file that a broken download of the named blob left, and removes it
+// takePartial opens the partial file that a broken download of the named blob left, and removes it
 // from the index. It returns nil if there is none.
-func (s *Store) takePart(name string) *inbound {
+func (s *Store) takePartial(name string) *inbound {
 	e := s.lookup(incoming + name)
 	if e == nil {
 		return nil
@@ -133,20 +133,19 @@ func (s *Store) takePart(name string) *inbound {
 	return &inbound{s: s, f: f, path: e.path, size: e.size, sums: newSums(true)}
 }
 
-// end closes the file. If err may be temporary and at least a chunk was received, the store keeps
+// end closes the file. If err may be temporary and at least a span was received, the store keeps
 // the data for Grace, unless the space is needed. That includes a download that is cancelled or
 // ends with the agent.
 //
-// The next
-// download of the blob continues after the last chunk that matches its mark. Without marks, it
-// continues after the last byte, and starts over if the result is wrong.
+// The next download of the blob continues after the last span that matches its mark. Without marks,
+// it continues after the last byte, and starts over if the result is wrong.
 func (d *download) end(err error) {
 	s := d.s
 	key := incoming + d.Name
 	mayPass := err != nil && !final(err)
 
 	s.mu.Lock()
-	isWorthKeeping := d.f != nil && d.size >= chunkBytes
+	isWorthKeeping := d.f != nil && d.size >= spanBytes
 	if mayPass && isWorthKeeping && s.blobs[key] == nil {
 		e := &entry{path: d.path, size: d.size}
 		s.startGraceLocked(key, e)
@@ -162,7 +161,7 @@ func (d *download) end(err error) {
 func (d *download) askMarks(ctx context.Context) error {
 	err := d.retry(ctx, func() error {
 		return d.request(ctx, http.MethodGet, d.from+marksPath, 0, func(_ context.Context, resp *http.Response, _ *time.Timer) error {
-			size := (d.total/chunkBytes + 1) * markBytes
+			size := (d.total/spanBytes + 1) * markBytes
 
 			marks, err := io.ReadAll(io.LimitReader(resp.Body, min(size+1, maxMarksBytes)))
 			if err == nil && int64(len(marks)) != size {
@@ -257,7 +256,7 @@ func (d *download) retry(ctx context.Context, request func() error) error {
 		}
 
 		tries++
-		if tries >= fetchTries && (d.size < chunkBytes || time.Since(since) >= fetchIdle) {
+		if tries >= fetchTries && (d.size < spanBytes || time.Since(since) >= fetchIdle) {
 			return fmt.Errorf("fetch blob from %s: gave up at %d of %d bytes: %w", d.from, d.size, d.total, err)
 		}
 
@@ -363,7 +362,7 @@ func (d *download) receive(ctx context.Context, url string) (err error) {
 	case errors.Is(err, squeeze.ErrInvalid):
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	case d.sums.bad.Load(), err == nil && d.size == d.total && !d.sums.check():
-		return fmt.Errorf("%w: the chunk at byte %d has the wrong checksum or hash", ErrCorrupt, d.sums.good.size)
+		return fmt.Errorf("%w: the data at byte %d has the wrong checksum or hash", ErrCorrupt, d.sums.good.size)
 	case err == nil && d.size < d.total:
 		return fmt.Errorf("%w: expected %d bytes, got %d", ErrCorrupt, d.total, d.size)
 	}

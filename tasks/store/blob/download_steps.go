@@ -131,7 +131,7 @@ func (d *download) prepare(ctx context.Context, t *transfer) (peers []string, _ 
 
 	// For the marks of a staged blob, its sender must read the whole file.
 	isUnhashed := !d.IsStaged && !d.isNamedByHash()
-	if isUnhashed || d.IsStaged && d.size > 0 || t != nil && d.total > chunkBytes {
+	if isUnhashed || d.IsStaged && d.size > 0 || t != nil && d.total > spanBytes {
 		if err := d.askMarks(ctx); err != nil {
 			return nil, err
 		}
@@ -159,7 +159,7 @@ func (d *download) prepare(ctx context.Context, t *transfer) (peers []string, _ 
 	case d.sums.want != nil:
 		d.offer(t)
 		peers = d.s.join(ctx, t, report)
-	case d.total >= minSharedBytes && d.total <= chunkBytes:
+	case d.total >= minSharedBytes && d.total <= spanBytes:
 		d.offer(t)
 		d.askPeers = func() []string { return d.s.join(ctx, t, report) }
 	}

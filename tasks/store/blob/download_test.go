@@ -23,7 +23,7 @@ func (n *node) restart(t *testing.T) {
 // interrupt fetches two chunks of large() into a new node.
 func interrupt(t *testing.T, l *lan, master *node) *node {
 	n := l.node("worker")
-	defer master.pauseAt(2 * chunkBytes)()
+	defer master.pauseAt(2 * spanBytes)()
 	ctx, stop := context.WithCancel(t.Context())
 	wait := l.fetch(ctx, n, master)
 	stop()
@@ -39,18 +39,18 @@ func TestFetchContinuesAtTheLastGoodChunk(t *testing.T) {
 		meanwhile func(*testing.T, *node)
 		from      int
 	}{
-		{"at once", func(*testing.T, *node) {}, 2 * chunkBytes},
-		{"after a restart", func(t *testing.T, n *node) { n.restart(t) }, 2 * chunkBytes},
+		{"at once", func(*testing.T, *node) {}, 2 * spanBytes},
+		{"after a restart", func(t *testing.T, n *node) { n.restart(t) }, 2 * spanBytes},
 		{"after a crash that damaged the file", func(t *testing.T, n *node) {
-			spoil(t, onlyFile(t, n.Store), chunkBytes+1)
+			spoil(t, onlyFile(t, n.Store), spanBytes+1)
 			n.restart(t)
-		}, chunkBytes},
+		}, spanBytes},
 		{"not after Grace", func(t *testing.T, n *node) {
 			n.restart(t)
 			time.Sleep(Grace + time.Second)
 		}, 0},
 		{"not after the space was needed", func(t *testing.T, n *node) {
-			if freed := n.Disk.Shrink(1); freed != 2*chunkBytes {
+			if freed := n.Disk.Shrink(1); freed != 2*spanBytes {
 				t.Errorf("Shrink = %d, want the two chunks", freed)
 			}
 		}, 0},
@@ -76,7 +76,7 @@ func TestFetchWaitsForARestartOfTheSender(t *testing.T) {
 	for down, succeeds := range map[time.Duration]bool{fetchIdle - 5*time.Second: true, fetchIdle + 5*time.Second: false} {
 		t.Run(down.String(), func(t *testing.T) {
 			withMaster(t, func(t *testing.T, l *lan, master *node) {
-				master.serve(&flaky{Handler: master.Store, after: chunkBytes + pieceBytes})
+				master.serve(&flaky{Handler: master.Store, after: spanBytes + pieceBytes})
 				wait := l.fetch(t.Context(), l.node("worker"), master)
 				master.serve(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 				time.Sleep(down)
@@ -92,19 +92,19 @@ func TestFetchWaitsForARestartOfTheSender(t *testing.T) {
 }
 
 func TestReceiveContinuesAfterARestart(t *testing.T) {
-	for damaged, from := range map[bool]int{false: 2 * chunkBytes, true: chunkBytes} {
+	for damaged, from := range map[bool]int{false: 2 * spanBytes, true: spanBytes} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLAN(t)
 			master, worker := l.node("master"), l.node("worker")
 			url, size := worker.url(mustStage(t, worker.Store, filepath.Join(t.TempDir(), "f"), large())), int64(len(large()))
-			resume := worker.pauseAt(2 * chunkBytes)
+			resume := worker.pauseAt(2 * spanBytes)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if _, err := master.receive(ctx, l.client, url, size); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("Receive = %v, want a timeout", err)
 			}
 			if resume(); damaged {
-				spoil(t, onlyFile(t, master.Store), chunkBytes)
+				spoil(t, onlyFile(t, master.Store), spanBytes)
 			}
 			master.restart(t)
 			if hash, err := master.receive(t.Context(), l.client, url, size); err != nil || hash != sum(large()) {

@@ -128,8 +128,8 @@ func (s *Store) lookup(key string) *entry {
 	return s.blobs[key]
 }
 
-// isPart reports whether a key of Store.blobs refers to the partial file of a broken download.
-func isPart(key string) bool { return strings.HasPrefix(key, incoming) }
+// isPartialKey reports whether a key of Store.blobs refers to the partial file of a broken download.
+func isPartialKey(key string) bool { return strings.HasPrefix(key, incoming) }
 
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
 // again. A retained or temporary blob moves to the cache instead.

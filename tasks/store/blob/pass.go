@@ -128,7 +128,7 @@ func (s *Store) keepReporting(t *transfer, report Report) {
 			return
 		}
 
-		done, _ := s.progress(t, t.size <= chunkBytes) // a small blob has no marks
+		done, _ := s.progress(t, t.size <= spanBytes) // a small blob has no marks
 		if t.arrivedInMembers != nil {
 			done = t.arrivedInMembers()
 		}
@@ -137,7 +137,7 @@ func (s *Store) keepReporting(t *transfer, report Report) {
 }
 
 // passOn serves a fetched blob to a peer, even while it is still being downloaded. It sends each
-// chunk once it has matched its mark or, if the request has uncheckedHeader, each piece as soon as
+// span once it has matched its mark or, if the request has uncheckedHeader, each piece as soon as
 // it is received. The blob may not have been compared with its hash. If the download fails, the
 // response is cut short.
 func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
@@ -201,11 +201,11 @@ func (s *Store) passRanges(w http.ResponseWriter, r *http.Request, hash string) 
 		return http.NewResponseController(w).Flush()
 	}
 
-	for _, part := range ranges {
-		if _, err := f.Seek(part.At, io.SeekStart); err != nil {
+	for _, wanted := range ranges {
+		if _, err := f.Seek(wanted.At, io.SeekStart); err != nil {
 			return
 		}
-		if sent := s.passRange(r.Context(), outlet{buffer, flush, true}, f, t, part); !sent {
+		if sent := s.passRange(r.Context(), outlet{buffer, flush, true}, f, t, wanted); !sent {
 			return
 		}
 	}
@@ -220,9 +220,9 @@ type outlet struct {
 
 // passRange sends a range of the file of t as it arrives, and reports whether all was sent. The offset of f must be
 // the start of the range.
-func (s *Store) passRange(ctx context.Context, out outlet, f io.Reader, t *transfer, part chunk.Range) (sent bool) {
-	at := part.At
-	end := part.At + part.Size
+func (s *Store) passRange(ctx context.Context, out outlet, f io.Reader, t *transfer, wanted chunk.Range) (sent bool) {
+	at := wanted.At
+	end := wanted.At + wanted.Size
 
 	for ended := false; ; {
 		has, grown := s.progress(t, out.unchecked)

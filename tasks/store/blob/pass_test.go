@@ -23,7 +23,7 @@ import (
 )
 
 // large has two whole chunks and a short one.
-var large = sync.OnceValue(func() []byte { return noise(2*chunkBytes + 1000) })
+var large = sync.OnceValue(func() []byte { return noise(2*spanBytes + 1000) })
 
 // node is a store that is served in memory.
 type node struct {
@@ -192,7 +192,7 @@ func onlyFile(t *testing.T, s *Store) string {
 
 func TestMarksAreTheSumsOfTheBeginnings(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
-	for size, ends := range map[int][]int{0: {0}, chunkBytes: {chunkBytes, chunkBytes}, chunkBytes + 5: {chunkBytes, chunkBytes + 5}} {
+	for size, ends := range map[int][]int{0: {0}, spanBytes: {spanBytes, spanBytes}, spanBytes + 5: {spanBytes, spanBytes + 5}} {
 		var want []byte
 		for _, end := range ends {
 			hash := sha256.Sum256(large()[:end])
@@ -209,9 +209,9 @@ func TestMarksAreTheSumsOfTheBeginnings(t *testing.T) {
 func TestDataIsPassedOnDuringTheDownload(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		a, b, c := l.node("a"), l.node("b"), l.node("c")
-		resume := master.pauseAt(chunkBytes + downloadPieceBytes)
+		resume := master.pauseAt(spanBytes + downloadPieceBytes)
 		waits := []func() (*Held, error){l.fetch(t.Context(), a, master), l.fetch(t.Context(), b, master, a), l.fetch(t.Context(), c, master, b)}
-		if first, last := received(t, a.Store), received(t, c.Store); first <= chunkBytes || last != first {
+		if first, last := received(t, a.Store), received(t, c.Store); first <= spanBytes || last != first {
 			t.Errorf("the first node has %d bytes and the last %d, want the same, and more than a chunk", first, last)
 		}
 		resume()
@@ -229,7 +229,7 @@ func TestSenderSuppliesTheRestWhenAPeerFails(t *testing.T) {
 	// forged has the checksums of large(): it differs by a multiple of the polynomial of CRC-32C.
 	forged := bytes.Clone(large())
 	for i, x := range []byte{0xf1, 0x76, 0xec, 0x05, 0x01} {
-		forged[chunkBytes+100+i] ^= x
+		forged[spanBytes+100+i] ^= x
 	}
 	if crc32.Checksum(forged, castagnoli) != crc32.Checksum(large(), castagnoli) {
 		t.Fatal("the forged data has another checksum")
@@ -245,11 +245,11 @@ func TestSenderSuppliesTheRestWhenAPeerFails(t *testing.T) {
 		peer func(*node)
 		from int
 	}{
-		{"it dies", func(n *node) { n.serve(&flaky{Handler: n.Store, after: chunkBytes + 1000}) }, chunkBytes},
+		{"it dies", func(n *node) { n.serve(&flaky{Handler: n.Store, after: spanBytes + 1000}) }, spanBytes},
 		{"it has dropped the blob", func(n *node) { n.Expire(sum(large())) }, 0},
-		{"it forges a chunk", sends(forged), chunkBytes},
-		{"its last byte is wrong", sends(lastByte), 2 * chunkBytes},
-		{"it sends too much", sends(append(bytes.Clone(large()), 0)), 2 * chunkBytes},
+		{"it forges a chunk", sends(forged), spanBytes},
+		{"its last byte is wrong", sends(lastByte), 2 * spanBytes},
+		{"it sends too much", sends(append(bytes.Clone(large()), 0)), 2 * spanBytes},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withMaster(t, func(t *testing.T, l *lan, master *node) {
@@ -266,7 +266,7 @@ func TestSenderSuppliesTheRestWhenAPeerFails(t *testing.T) {
 func TestSecondPeerReplacesOneThatStops(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		a, b, c := l.node("a"), l.node("b"), l.node("c")
-		resume := master.pauseAt(chunkBytes + pieceBytes)
+		resume := master.pauseAt(spanBytes + pieceBytes)
 		ctx, stop := context.WithCancel(t.Context())
 		first, second, third := l.fetch(t.Context(), a, master), l.fetch(ctx, b, master, a), l.fetch(t.Context(), c, master, b, a)
 		stop()
@@ -274,14 +274,14 @@ func TestSecondPeerReplacesOneThatStops(t *testing.T) {
 		resume()
 		mustEnd(t, first)
 		mustEnd(t, third)
-		a.wantRequests(t, 0, chunkBytes+pieceBytes)
+		a.wantRequests(t, 0, spanBytes+pieceBytes)
 		master.wantRequests(t, 0)
 	})
 }
 
 func TestDamagedChunkIsNotPassedOnToOlderNodes(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
-		spoil(t, master.blobs[sum(large())].path, chunkBytes+5)
+		spoil(t, master.blobs[sum(large())].path, spanBytes+5)
 		a := l.node("a")
 		resume := master.pauseAt(pieceBytes)
 		wait := l.fetch(t.Context(), a, master)
@@ -291,7 +291,7 @@ func TestDamagedChunkIsNotPassedOnToOlderNodes(t *testing.T) {
 		}
 		defer res.Body.Close()
 		resume()
-		if got, err := io.ReadAll(res.Body); !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Equal(got, large()[:chunkBytes]) {
+		if got, err := io.ReadAll(res.Body); !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Equal(got, large()[:spanBytes]) {
 			t.Errorf("%d bytes were passed on, %v; want the first chunk and a broken body", len(got), err)
 		}
 		if _, err := wait(); !errors.Is(err, ErrCorrupt) || files(t, a.Store) != 0 {
@@ -328,7 +328,7 @@ func TestPeerWithAFullDiskDelaysNobody(t *testing.T) {
 
 func TestReportsTellWhatIsLeft(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
-		resume := master.pauseAt(chunkBytes + pieceBytes)
+		resume := master.pauseAt(spanBytes + pieceBytes)
 		time.AfterFunc(ReportInterval*3/2, resume)
 		reports, hash, size := make(chan int64, 10), sum(large()), int64(len(large()))
 		h, err := l.node("a").fetchFrom(t.Context(), l.client, master.url(hash), hash, size, func(_ context.Context, left int64) []string {
@@ -340,7 +340,7 @@ func TestReportsTellWhatIsLeft(t *testing.T) {
 		}
 		defer h.Close()
 		time.Sleep(time.Minute)
-		if got, want := []int64{<-reports, <-reports, <-reports}, []int64{size, size - chunkBytes, 0}; !slices.Equal(got, want) || len(reports) > 0 {
+		if got, want := []int64{<-reports, <-reports, <-reports}, []int64{size, size - spanBytes, 0}; !slices.Equal(got, want) || len(reports) > 0 {
 			t.Errorf("the reports are %v and %d more, want %v", got, len(reports), want)
 		}
 	})

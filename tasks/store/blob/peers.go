@@ -73,14 +73,14 @@ func (d *download) notePiece(bytes int64, took time.Duration) {
 type receiveFunc func(ctx context.Context, source string) error
 
 // receiveFromAny downloads the rest of the blob from the first peer. If a peer fails or is silent
-// for 30 s, it continues with the next peer, and finally with the sender. After a wrong chunk, it
+// for 30 s, it continues with the next peer, and finally with the sender. After a wrong span, it
 // continues from the last good one.
 //
-// The marks always come from the sender. Unless a peer vouches for its data, each chunk is compared
+// The marks always come from the sender. Unless a peer vouches for its data, each span is compared
 // with the hash in its mark. Meanwhile the data is passed on to other nodes, which check it
 // themselves.
 //
-// A blob of up to a chunk has no marks, and is compared with its hash. For such a blob, the sender
+// A blob of up to a span has no marks, and is compared with its hash. For such a blob, the sender
 // is asked first, and may refer the download to peers.
 func (d *download) receiveFromAny(ctx context.Context, peers []string, receive receiveFunc) error {
 	fromSender := func() error { return receive(ctx, d.from) }

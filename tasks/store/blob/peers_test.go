@@ -15,14 +15,14 @@ func TestSilentPeerIsBypassedAndItsDataIsKept(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		peer := l.node("peer")
 		mustPut(t, peer.Store, large())
-		peer.pauseAt(chunkBytes + pieceBytes)
+		peer.pauseAt(spanBytes + pieceBytes)
 
 		began := time.Now()
 		mustEnd(t, l.fetch(t.Context(), l.node("worker"), master, peer))
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("Fetch took %v", took)
 		}
-		if want := fmt.Sprintf("bytes=%d-", chunkBytes+pieceBytes); !slices.Contains(master.ranges, want) {
+		if want := fmt.Sprintf("bytes=%d-", spanBytes+pieceBytes); !slices.Contains(master.ranges, want) {
 			t.Errorf("the sender was asked for the ranges %q, want %q", master.ranges, want)
 		}
 	})

@@ -62,8 +62,8 @@ func (d Disk) Promise(ctx context.Context, files []*tasks.Content, probe bool) (
 func (s *Store) missingBytes(files []*tasks.Content) (n int64) {
 	for _, c := range files {
 		size := c.Size
-		if part := s.lookup(incoming + c.Blob); part != nil {
-			size -= part.size
+		if partial := s.lookup(incoming + c.Blob); partial != nil {
+			size -= partial.size
 		}
 		n += min(max(size, 0), tooLargeBytes-n)
 	}

@@ -69,7 +69,7 @@ func eachDamage(t *testing.T, test func(t *testing.T, damage func(*Store, string
 }
 
 func TestFetchDownloadsADamagedBlobAgain(t *testing.T) {
-	for _, b := range [][]byte{noise(1000), noise(chunkBytes + 1)} { // the larger one is never hashed
+	for _, b := range [][]byte{noise(1000), noise(spanBytes + 1)} { // the larger one is never hashed
 		eachDamage(t, func(t *testing.T, damage func(*Store, string)) {
 			from := mustOpen(t, t.TempDir())
 			to := mustOpen(t, t.TempDir())

@@ -28,7 +28,7 @@ func (r Replica) ServeChunks(w http.ResponseWriter, req *http.Request, hash, end
 func (r Replica) Hashes() []string {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(r.s.blobs)), isPart)
+	return slices.DeleteFunc(slices.Collect(maps.Keys(r.s.blobs)), isPartialKey)
 }
 
 // SetHolds sets a blob's hold count to n. It is for cleaning up after holders that ended without

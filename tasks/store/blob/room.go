@@ -54,7 +54,7 @@ func (d Disk) Shrink(n int64) (freed int64) {
 	}
 
 	for key, e := range s.blobs {
-		isLeftover := e.holds == 0 && (isPart(key) || e.staged)
+		isLeftover := e.holds == 0 && (isPartialKey(key) || e.staged)
 		if freed < n && isLeftover {
 			freed += e.size
 			s.expireLocked(key, e)

@@ -38,7 +38,7 @@ func (s *Store) Snapshot() *Snapshot {
 
 func (snap *Snapshot) addLocked(hash string, e *entry) {
 	isOnlyCached := e.cached && e.holds == 0 && e.kind != budget.Temp
-	if snap.isSealed || snap.isBroken || isOnlyCached || isPart(hash) {
+	if snap.isSealed || snap.isBroken || isOnlyCached || isPartialKey(hash) {
 		return
 	}
 

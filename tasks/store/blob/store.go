@@ -257,7 +257,7 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	path := filepath.Join(s.dir, f.Name())
 	name, fetched := strings.CutSuffix(f.Name(), cached)
 	name, isProgram := strings.CutSuffix(name, program)
-	name, part := strings.CutPrefix(name, incoming)
+	name, isPartial := strings.CutPrefix(name, incoming)
 	hash, number, _ := strings.Cut(name, "-")
 	n, err := strconv.ParseUint(number, 10, 63)
 
@@ -267,14 +267,14 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	if name, ok := strings.CutPrefix(name, marksOfStaged); ok && tasks.IsHash(name) {
 		return s.removeOrphanedMarks(name)
 	}
-	if part && !tasks.IsHash(hash) {
+	if isPartial && !tasks.IsHash(hash) {
 		return os.Remove(path)
 	}
 	if !tasks.IsHash(hash) || err != nil || !f.Type().IsRegular() {
 		return nil // not a file of a Store
 	}
 
-	if IsUnhashed(hash) && (fetched || part) { // its checksum is gone, and its caller can make it again
+	if IsUnhashed(hash) && (fetched || isPartial) { // its checksum is gone, and its caller can make it again
 		return os.Remove(path)
 	}
 
@@ -283,7 +283,7 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 		return os.Remove(path)
 	}
 
-	if part {
+	if isPartial {
 		hash = incoming + hash
 		n = 0
 	}

@@ -17,18 +17,18 @@ import (
 )
 
 // A mark is the checksum and the hash of a blob's data up to some offset. A blob has one mark at
-// the end of each whole chunk, and a last one at its own end. So a single pass computes both the
+// the end of each whole span, and a last one at its own end. So a single pass computes both the
 // marks and the blob's hash.
 const (
-	chunkBytes = 4 << 20
-	markBytes  = crc32.Size + sha256.Size
+	spanBytes = 4 << 20
+	markBytes = crc32.Size + sha256.Size
 )
 
 // sums computes the checksum of a blob (CRC-32C), which detects errors of disks and networks, and its
 // hash (SHA-256), which also detects forgery but takes 15 times as long.
 type sums struct {
 	prefix        // all data so far
-	marks  []byte // the marks of the whole chunks so far
+	marks  []byte // the marks of the whole spans so far
 
 	want     []byte           // the sender's marks, or nil if the data is not checked
 	compared int              // how many bytes of each mark must match
@@ -87,11 +87,11 @@ func nameLike(other, hash string) string {
 	return hash
 }
 
-// add feeds b into the sums, and checks the mark of each completed chunk. Once a mark has failed to
+// add feeds b into the sums, and checks the mark of each completed span. Once a mark has failed to
 // match, it ignores data until rewind is called.
 func (s *sums) add(b []byte) {
 	for len(b) > 0 && !s.bad.Load() {
-		n := min(len(b), int(chunkBytes-s.size%chunkBytes))
+		n := min(len(b), int(spanBytes-s.size%spanBytes))
 		s.crc = crc32.Update(s.crc, castagnoli, b[:n])
 		if s.sha != nil {
 			s.sha.Write(b[:n])
@@ -99,7 +99,7 @@ func (s *sums) add(b []byte) {
 		s.size += int64(n)
 		b = b[n:]
 
-		if s.size%chunkBytes == 0 && s.check() {
+		if s.size%spanBytes == 0 && s.check() {
 			s.marks = append(s.marks, s.mark()...)
 		}
 	}
@@ -123,7 +123,7 @@ func (s *sums) check() bool {
 // rewind forgets the data after the last mark that matched.
 func (s *sums) rewind() {
 	s.prefix = s.good.clone()
-	s.marks = s.marks[:s.size/chunkBytes*markBytes]
+	s.marks = s.marks[:s.size/spanBytes*markBytes]
 	s.bad.Store(false)
 }
 

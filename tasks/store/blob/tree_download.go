@@ -134,7 +134,7 @@ func (s *Store) downloadTree(ctx context.Context, r Request, host string, get fu
 	d.total = m.Size
 	plans, wholeBytes, closeBases := d.planMembers(ctx, m)
 	defer closeBases()
-	if wholeBytes > chunkBytes {
+	if wholeBytes > spanBytes {
 		s.reportTree(progress, r.Name, d.route.Report)
 	}
 

@@ -162,7 +162,7 @@ func TestOnlyTheChangesOfATreeTravelAndAreStored(t *testing.T) {
 // A worker without manifests takes a tree's name for an unhashed blob's.
 func TestTreeCanBeFetchedAsAPlainBlob(t *testing.T) {
 	inTreeBubble(t, func(t *testing.T, l *treeLink, to *Store) {
-		name, want := newDirectory().with(3, 0, randomBytes(1, chunkBytes+1)).put(t, l.from)
+		name, want := newDirectory().with(3, 0, randomBytes(1, spanBytes+1)).put(t, l.from)
 
 		h, err := to.Fetch(t.Context(), l.request("a", name, len(want)))
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 // only if, it hashes it.
 
 func forgeLarge(t *testing.T, n *node) {
-	decay(t, n.Store, sum(large()), withSameChecksum(large(), chunkBytes+100))
+	decay(t, n.Store, sum(large()), withSameChecksum(large(), spanBytes+100))
 }
 
 type hostConn struct {
@@ -110,7 +110,7 @@ func TestTrustedChainHashesNothing(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		l.trust("master", "a", "b")
 		forgeLarge(t, master)
-		resume := master.pauseAt(chunkBytes / 2)
+		resume := master.pauseAt(spanBytes / 2)
 
 		a, b, c := l.node("a"), l.node("b"), l.node("c")
 		waits := []func() (*Held, error){
@@ -159,7 +159,7 @@ func TestForgeryDoesNotPassThroughTrustedPeer(t *testing.T) {
 				return
 			}
 			r.Header.Del("Accept-Encoding")
-			good.Store.ServeHTTP(&pausing{ResponseWriter: &breaking{w, chunkBytes}, left: chunkBytes, resumed: ctx.Done()}, r)
+			good.Store.ServeHTTP(&pausing{ResponseWriter: &breaking{w, spanBytes}, left: spanBytes, resumed: ctx.Done()}, r)
 		}))
 
 		waitA := l.fetch(t.Context(), a, master, good, forger)

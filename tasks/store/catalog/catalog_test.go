@@ -56,7 +56,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func FuzzReadListing(f *testing.F) {
-	f.Add((&Listing{Parts: []Part{{Top: Encode(sample), Packs: map[int]Pack{1: {strings.Repeat("a", 64), 5}}}}}).Encode())
+	f.Add((&Listing{Sections: []Section{{Top: Encode(sample), Packs: map[int]Pack{1: {strings.Repeat("a", 64), 5}}}}}).Encode())
 
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l, err := ReadListing(bytes.NewReader(b))
@@ -69,8 +69,8 @@ func FuzzReadListing(f *testing.F) {
 	})
 }
 
-func TestPathsLeadThroughAllPartsAndLinks(t *testing.T) {
-	l := Listing{Parts: []Part{
+func TestPathsLeadThroughAllSectionsAndLinks(t *testing.T) {
+	l := Listing{Sections: []Section{
 		{Top: Encode([]Entry{dir("usr", dir("bin", link("loop", "loop"), link("sh", "../../bin/dash")))})},
 		{Top: Encode([]Entry{link("bin", "/usr/bin"), dir("usr", dir("bin", Entry{Name: "dash"}))})},
 	}}

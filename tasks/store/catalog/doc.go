@@ -6,13 +6,13 @@
 // stored separately, in a catalog, which is fetched like a file's data. A worker fetches only the
 // catalogs of the directories that a task enters.
 //
-//	Listing  a JSON blob of a few KB that lists the parts; the image's first layer
-//	Part     a tree starting at the root directory, such as /usr or one installation
+//	Listing  a JSON blob of a few KB that lists the sections; the image's first layer
+//	Section  a tree starting at the root directory, such as /usr or one installation
 //	catalog  the entries below one directory
 //	Content  the data of a file or of a catalog
-//	Pack     a blob with a part's contents, each as one zstd frame; the image's other layers
+//	Pack     a blob with a section's contents, each as one zstd frame; the image's other layers
 //
-// The snapshot is the union of its parts, and the listing includes the top catalog of each. Hard
+// The snapshot is the union of its sections, and the listing includes the top catalog of each. Hard
 // links aren't recorded, so tasks see them as separate files.
 //
 // [Decode] describes the byte layout of a catalog.

@@ -33,13 +33,13 @@ const (
 // ErrBad is the error for a malformed listing or catalog.
 var ErrBad = errors.New("malformed snapshot")
 
-// Content identifies the data of a file or a catalog, and says where it is stored in its part's
+// Content identifies the data of a file or a catalog, and says where it is stored in its section's
 // packs. The zero value stands for empty data.
 type Content struct {
 	Sum  listing.Sum
 	Size int64
 
-	Pack       int // a key of Part.Packs
+	Pack       int // a key of Section.Packs
 	At, Stored int64
 }
 

@@ -17,26 +17,26 @@ import (
 // version is the version of the snapshot format.
 const version = 1
 
-// MaxParts is the maximum number of parts in a snapshot. It is below the number of layers that an
+// MaxSections is the maximum number of sections in a snapshot. It is below the number of layers that an
 // overlay file system supports.
-const MaxParts = 400
+const MaxSections = 400
 
 // Listing describes a snapshot.
 type Listing struct {
-	Parts   []Part    `json:"parts"`
-	Largest []DirSize `json:"largest,omitempty"` // the largest directories, for messages
+	Sections []Section `json:"parts"`
+	Largest  []DirSize `json:"largest,omitempty"` // the largest directories, for messages
 }
 
-// Part is one piece of a snapshot, such as /usr or one installation. Its tree starts at the root
+// Section is one piece of a snapshot, such as /usr or one installation. Its tree starts at the root
 // directory.
-type Part struct {
+type Section struct {
 	Path  string       `json:"path"` // the directory that contains all its files
 	Top   []byte       `json:"top"`  // the catalog of the root directory
 	Packs map[int]Pack `json:"packs,omitempty"`
 	Bytes int64        `json:"bytes"` // the total size of its files
 }
 
-// Pack is a blob that contains the compressed files and catalogs of a part.
+// Pack is a blob that contains the compressed files and catalogs of a section.
 type Pack struct {
 	Hash string `json:"hash"`
 	Size int64  `json:"size"`
@@ -54,13 +54,13 @@ type Packed struct {
 	Hash string `json:"hash"`
 	Size int64  `json:"size"`
 
-	Pack   string `json:"pack"` // the pack's hash; empty if the part lacks that pack
+	Pack   string `json:"pack"` // the pack's hash; empty if the section lacks that pack
 	At     int64  `json:"at"`
 	Stored int64  `json:"stored"`
 }
 
-// Locate converts one of the part's contents to a Packed, by looking up the hash of its pack.
-func (p *Part) Locate(c *Content) Packed {
+// Locate converts one of the section's contents to a Packed, by looking up the hash of its pack.
+func (p *Section) Locate(c *Content) Packed {
 	return Packed{Hash: hex.EncodeToString(c.Sum[:]), Size: c.Size, Pack: p.Packs[c.Pack].Hash, At: c.At, Stored: c.Stored}
 }
 
@@ -88,8 +88,8 @@ func ReadListing(r io.Reader) (*Listing, error) {
 		return nil, fmt.Errorf("%w: %v", ErrBad, err)
 	case v.Version != version:
 		return nil, fmt.Errorf("%w: it has version %d, and this agent reads version %d", ErrBad, v.Version, version)
-	case len(v.Parts) == 0 || len(v.Parts) > MaxParts:
-		return nil, fmt.Errorf("%w: it has %d parts, expected 1 to %d", ErrBad, len(v.Parts), MaxParts)
+	case len(v.Sections) == 0 || len(v.Sections) > MaxSections:
+		return nil, fmt.Errorf("%w: it has %d parts, expected 1 to %d", ErrBad, len(v.Sections), MaxSections)
 	}
 
 	for _, pack := range v.Packs() {
@@ -102,7 +102,7 @@ func ReadListing(r io.Reader) (*Listing, error) {
 
 // Packs returns the blob of each pack.
 func (l *Listing) Packs() (packs []tasks.Content) {
-	for _, p := range l.Parts {
+	for _, p := range l.Sections {
 		for _, number := range slices.Sorted(maps.Keys(p.Packs)) {
 			packs = append(packs, tasks.Content{Blob: p.Packs[number].Hash, Size: p.Packs[number].Size})
 		}
@@ -116,7 +116,7 @@ func (l *Listing) Sizes() (packed, unpacked int64) {
 	for _, pack := range l.Packs() {
 		packed += pack.Size
 	}
-	for _, p := range l.Parts {
+	for _, p := range l.Sections {
 		unpacked += p.Bytes
 	}
 	return packed, unpacked

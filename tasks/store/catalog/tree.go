@@ -14,21 +14,21 @@ const maxLinks = 40
 // Load fetches the bytes of a catalog, and must verify them against their hash.
 type Load func(Packed) ([]byte, error)
 
-// Node is an entry in the merged tree of a snapshot's parts. If several parts have an entry with
+// Node is an entry in the merged tree of a snapshot's sections. If several sections have an entry with
 // the same path, the first one wins, except that directories are merged. A Node is safe for
 // concurrent use.
 type Node struct {
 	*Entry
 	Parent *Node // the root is its own parent
 
-	sources  []source // this entry in each part that contributes to it; Entry is from the first
+	sources  []source // this entry in each section that contributes to it; Entry is from the first
 	children atomic.Pointer[[]*Node]
 }
 
-// source is an entry of one part.
+// source is an entry of one section.
 type source struct {
 	*Entry
-	part *Part
+	section *Section
 }
 
 // Root returns the root directory of the snapshot.
@@ -36,18 +36,18 @@ func (l *Listing) Root() (*Node, error) {
 	root := &Node{Entry: &Entry{Mode: fs.ModeDir | 0o755}}
 	root.Parent = root
 
-	for i := range l.Parts {
-		entries, err := Decode(l.Parts[i].Top)
+	for i := range l.Sections {
+		entries, err := Decode(l.Sections[i].Top)
 		if err != nil {
 			return nil, err
 		}
-		root.sources = append(root.sources, source{&Entry{Mode: root.Mode, Children: entries}, &l.Parts[i]})
+		root.sources = append(root.sources, source{&Entry{Mode: root.Mode, Children: entries}, &l.Sections[i]})
 	}
 	return root, nil
 }
 
 // Data returns the content of a file.
-func (n *Node) Data() Packed { return n.sources[0].part.Locate(&n.Content) }
+func (n *Node) Data() Packed { return n.sources[0].section.Locate(&n.Content) }
 
 // Children returns the entries of a directory, sorted by name. No lock is held during load, so each caller can wait in its own way.
 func (n *Node) Children(load Load) ([]*Node, error) {
@@ -57,13 +57,13 @@ func (n *Node) Children(load Load) ([]*Node, error) {
 
 	byName := map[string]*Node{}
 	for _, s := range n.sources {
-		entries, err := s.part.EntriesOf(s.Entry, load)
+		entries, err := s.section.EntriesOf(s.Entry, load)
 		if err != nil {
 			return nil, err
 		}
 
 		for i := range entries {
-			next := source{&entries[i], s.part}
+			next := source{&entries[i], s.section}
 			switch child := byName[next.Name]; {
 			case child == nil:
 				byName[next.Name] = &Node{Entry: next.Entry, Parent: n, sources: []source{next}}
@@ -78,8 +78,8 @@ func (n *Node) Children(load Load) ([]*Node, error) {
 	return *n.children.Load(), nil
 }
 
-// EntriesOf returns the entries in a directory of the part.
-func (p *Part) EntriesOf(dir *Entry, load Load) ([]Entry, error) {
+// EntriesOf returns the entries in a directory of the section.
+func (p *Section) EntriesOf(dir *Entry, load Load) ([]Entry, error) {
 	if !dir.IsNested() {
 		return dir.Children, nil
 	}

@@ -63,19 +63,19 @@ func (r *Reader) beginLarge(plain, packed int64) error {
 	return r.continueLarge()
 }
 
-// continueLarge unpacks the next part of a large block.
+// continueLarge unpacks the next piece of a large block.
 func (r *Reader) continueLarge() error {
 	b := r.large
 	if r.buf == nil {
 		r.buf = buffers.Get().(*buffer)
 	}
 
-	part := r.buf[:min(b.left, blockBytes)]
-	if _, err := io.ReadFull(b.decoder, part); err != nil {
+	piece := r.buf[:min(b.left, blockBytes)]
+	if _, err := io.ReadFull(b.decoder, piece); err != nil {
 		return b.failure(err)
 	}
 
-	b.left -= int64(len(part))
+	b.left -= int64(len(piece))
 	if b.left == 0 {
 		if err := b.end(); err != nil {
 			return err
@@ -83,7 +83,7 @@ func (r *Reader) continueLarge() error {
 		r.large = nil
 	}
 
-	r.unpacked = part
+	r.unpacked = piece
 	return nil
 }
 

@@ -94,15 +94,15 @@ func (w *Writer) writeBlock(plain, buf []byte) error {
 // If r is a file inside an io.LimitedReader, as io.CopyN passes it, the kernel can send the
 // uncompressed blocks directly. The file must then contain all the bytes up to the limit.
 func (w *Writer) ReadFrom(r io.Reader) (total int64, err error) {
-	part, isFile := r.(*io.LimitedReader)
+	limited, isFile := r.(*io.LimitedReader)
 	if isFile {
-		_, isFile = part.R.(*os.File)
+		_, isFile = limited.R.(*os.File)
 	}
 
 	for err == nil && w.err == nil {
 		var n int64
-		if isFile && part.N > blockBytes && !w.gauge.wantsCompression() {
-			n, w.err = w.sendFile(part)
+		if isFile && limited.N > blockBytes && !w.gauge.wantsCompression() {
+			n, w.err = w.sendFile(limited)
 		} else {
 			n, err = w.copyBlock(r)
 		}
@@ -144,15 +144,15 @@ func fill(buf []byte, r io.Reader) (data []byte, err error) {
 }
 
 // sendFile writes a plain block with the next bytes of a file.
-func (w *Writer) sendFile(part *io.LimitedReader) (int64, error) {
-	size := min(part.N, w.gauge.plainRun())
+func (w *Writer) sendFile(limited *io.LimitedReader) (int64, error) {
+	size := min(limited.N, w.gauge.plainRun())
 	began := time.Now()
 	if _, err := w.w.Write(appendHeader(nil, int(size), 0)); err != nil {
 		return 0, err
 	}
 
-	n, err := io.CopyN(w.w, part.R, size)
-	part.N -= n
+	n, err := io.CopyN(w.w, limited.R, size)
+	limited.N -= n
 	w.gauge.sentPlain(n, time.Since(began))
 	return n, unexpected(err)
 }

@@ -58,8 +58,8 @@ func (c CheckpointCopy) Content() *tasks.Content { return &tasks.Content{Blob: c
 // EachBlob calls do with the copy's own blob, and with each blob of its results.
 func (c CheckpointCopy) EachBlob(do func(*tasks.Content)) {
 	do(c.Content())
-	for _, part := range c.Results.Parts() {
-		do(&part)
+	for _, blob := range c.Results.Blobs() {
+		do(&blob)
 	}
 }
 

@@ -27,9 +27,9 @@ type described struct {
 	weight int
 }
 
-// describe stores the catalogs of the part, and returns the entries of its root directory.
+// describe stores the catalogs of the section, and returns the entries of its root directory.
 func (u *update) describe() ([]catalog.Entry, error) {
-	root, err := u.describeDir(&reader{packs: u.packs}, "", u.part.Root)
+	root, err := u.describeDir(&reader{packs: u.packs}, "", u.section.Root)
 	return root.Children, err
 }
 
@@ -51,7 +51,7 @@ func (u *update) describeDir(r *reader, at string, dir *survey.Entry) (described
 	// The listing is uploaded with every new snapshot, so large directories in it always get their
 	// own catalogs.
 	limit := usualCatalogEntries
-	if isInListing := len(at) < len(u.part.Path); isInListing {
+	if isInListing := len(at) < len(u.section.Path); isInListing {
 		limit = 0
 	}
 	if err := u.nestLargest(r, children, limit); err != nil {
@@ -120,13 +120,13 @@ func (u *update) nestLargest(r *reader, children []*described, limit int) error 
 	return nil
 }
 
-// digest returns a hash of the part's names, modes, link targets and contents. It ignores times and
+// digest returns a hash of the section's names, modes, link targets and contents. It ignores times and
 // Python's bytecode caches, because they change even when no software does.
 func (u *update) digest() string {
 	h := sha256.New()
 	buffered := bufio.NewWriter(h)
 
-	u.part.Root.Walk("", func(dir string, e *survey.Entry) {
+	u.section.Root.Walk("", func(dir string, e *survey.Entry) {
 		if e.Name == survey.PythonCache || path.Base(dir) == survey.PythonCache {
 			return
 		}

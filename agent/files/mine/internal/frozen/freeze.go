@@ -18,9 +18,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// partsAtOnce is how many parts are updated concurrently. That keeps the CPUs busy while one part
+// sectionsAtOnce is how many sections are updated concurrently. That keeps the CPUs busy while one section
 // waits for its last large file, or for the disk.
-const partsAtOnce = 4
+const sectionsAtOnce = 4
 
 // LargestCount is how many of the largest directories are listed in a message about the snapshot's
 // size.
@@ -47,18 +47,18 @@ type Meter interface {
 // Freeze stores what has changed in the files of a survey. On a full disk the error is syscall.ENOSPC.
 func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Snapshot, error) {
 	fingerprints := fingerprintsOf(found)
-	states := make([]*state, len(found.Parts))
+	states := make([]*state, len(found.Sections))
 	updates := map[int]*update{}
 	var unreadBytes int64
 
-	for i, part := range found.Parts {
-		dir := partDirOf(s.dir, part.Path)
+	for i, section := range found.Sections {
+		dir := sectionDirOf(s.dir, section.Path)
 		if states[i] = dir.currentState(fingerprints[i]); states[i] != nil {
-			os.Chtimes(dir.file("state"), time.Time{}, time.Now()) // if this fails, the part expires and is frozen again
+			os.Chtimes(dir.file("state"), time.Time{}, time.Now()) // if this fails, the section expires and is frozen again
 			continue
 		}
 
-		updates[i] = planUpdate(dir, found, part)
+		updates[i] = planUpdate(dir, found, section)
 		unreadBytes += updates[i].unreadBytes()
 	}
 
@@ -71,7 +71,7 @@ func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Sna
 	idle := newReaders(m)
 	packBytes := packBytesFor(found)
 	running, runCtx := errgroup.WithContext(ctx)
-	running.SetLimit(partsAtOnce)
+	running.SetLimit(sectionsAtOnce)
 
 	for i, u := range updates {
 		running.Go(func() (err error) {
@@ -93,18 +93,18 @@ func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Sna
 	return snap, nil
 }
 
-// changedDuring returns the paths that changed while the updates ran. It skips the other parts,
+// changedDuring returns the paths that changed while the updates ran. It skips the other sections,
 // because their stored copies already matched the scan.
 func changedDuring(ctx context.Context, found *survey.Survey, updates map[int]*update) ([]string, error) {
-	var parts []*survey.Part
+	var sections []*survey.Section
 	var missed []string
 	for _, u := range updates {
-		parts = append(parts, u.part)
+		sections = append(sections, u.section)
 		missed = append(missed, slices.DeleteFunc(u.missed, isPythonCache)...)
 	}
 	clear(updates) // free the memory of their indexes
 
-	changed, err := found.Changed(ctx, parts)
+	changed, err := found.Changed(ctx, sections)
 	if err != nil {
 		return nil, err
 	}
@@ -114,10 +114,10 @@ func changedDuring(ctx context.Context, found *survey.Survey, updates map[int]*u
 	return slices.Compact(changed), nil
 }
 
-// HasFilesOf reports whether the store already holds data for part from an earlier snapshot.
-func (s *Store) HasFilesOf(part *survey.Part) bool {
-	st := partDirOf(s.dir, part.Path).readState()
-	return st != nil && st.Part.Bytes > 0
+// HasFilesOf reports whether the store already holds data for section from an earlier snapshot.
+func (s *Store) HasFilesOf(section *survey.Section) bool {
+	st := sectionDirOf(s.dir, section.Path).readState()
+	return st != nil && st.Section.Bytes > 0
 }
 
 // Find returns the snapshot for a survey if the store in dir is already up to date, and nil
@@ -125,7 +125,7 @@ func (s *Store) HasFilesOf(part *survey.Part) bool {
 func Find(dir string, found *survey.Survey) *Snapshot {
 	var states []*state
 	for i, fingerprint := range fingerprintsOf(found) {
-		st := partDirOf(dir, found.Parts[i].Path).currentState(fingerprint)
+		st := sectionDirOf(dir, found.Sections[i].Path).currentState(fingerprint)
 		if st == nil {
 			return nil
 		}
@@ -134,9 +134,9 @@ func Find(dir string, found *survey.Survey) *Snapshot {
 	return snapshotOf(dir, found, states)
 }
 
-// currentState returns the part's stored state if it matches fingerprint, and nil otherwise. An
+// currentState returns the section's stored state if it matches fingerprint, and nil otherwise. An
 // empty fingerprint never matches.
-func (d partDir) currentState(fingerprint string) *state {
+func (d sectionDir) currentState(fingerprint string) *state {
 	if st := d.readState(); st != nil && st.Fingerprint == fingerprint && fingerprint != "" {
 		return st
 	}
@@ -151,9 +151,9 @@ func snapshotOf(store string, found *survey.Survey, states []*state) *Snapshot {
 	fmt.Fprintf(digest, "%q\n", found.Env)
 	for i, st := range states {
 		fmt.Fprintln(digest, st.Digest)
-		snap.Listing.Parts = append(snap.Listing.Parts, st.Part)
-		for _, pack := range st.Part.Packs {
-			snap.Files[pack.Hash] = partDirOf(store, found.Parts[i].Path).file(pack.Hash)
+		snap.Listing.Sections = append(snap.Listing.Sections, st.Section)
+		for _, pack := range st.Section.Packs {
+			snap.Files[pack.Hash] = sectionDirOf(store, found.Sections[i].Path).file(pack.Hash)
 		}
 	}
 
@@ -162,24 +162,24 @@ func snapshotOf(store string, found *survey.Survey, states []*state) *Snapshot {
 }
 
 func fingerprintsOf(found *survey.Survey) []string {
-	fingerprints := make([]string, len(found.Parts))
+	fingerprints := make([]string, len(found.Sections))
 
-	var parts sync.WaitGroup
-	for i, part := range found.Parts {
-		parts.Go(func() { fingerprints[i] = fingerprintOf(part, found.Began) })
+	var sections sync.WaitGroup
+	for i, section := range found.Sections {
+		sections.Go(func() { fingerprints[i] = fingerprintOf(section, found.Began) })
 	}
-	parts.Wait()
+	sections.Wait()
 	return fingerprints
 }
 
-// fingerprintOf hashes the names and stamps of all files in a part. It returns "" if a file changed
+// fingerprintOf hashes the names and stamps of all files in a section. It returns "" if a file changed
 // too recently for its stamp to be trusted.
-func fingerprintOf(part *survey.Part, scanned time.Time) string {
+func fingerprintOf(section *survey.Section, scanned time.Time) string {
 	h := sha256.New()
 	isSettled := true
 	var b []byte
 
-	part.Root.Walk("", func(_ string, e *survey.Entry) {
+	section.Root.Walk("", func(_ string, e *survey.Entry) {
 		isSettled = isSettled && !isTooNew(e, scanned)
 
 		b = append(append(b[:0], e.Name...), 0)

@@ -17,10 +17,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// maxSmallPacks is how many packs below a quarter of the usual size a part may have.
+// maxSmallPacks is how many packs below a quarter of the usual size a section may have.
 const maxSmallPacks = 4
 
-// index records the files of a part, and where their contents are stored in its packs.
+// index records the files of a section, and where their contents are stored in its packs.
 type index struct {
 	Version  int
 	Files    map[string]frozenFile // by path
@@ -42,9 +42,9 @@ type place struct {
 	IsCatalog  bool
 }
 
-// readIndex reads the part's index, and drops the packs that no longer exist. It returns an empty
+// readIndex reads the section's index, and drops the packs that no longer exist. It returns an empty
 // index if there is no usable one.
-func (d partDir) readIndex() *index {
+func (d sectionDir) readIndex() *index {
 	x := newIndex()
 
 	f, err := os.Open(d.file("index"))
@@ -70,7 +70,7 @@ func newIndex() *index {
 	return &index{Version: version, Files: map[string]frozenFile{}, Contents: map[listing.Sum]place{}, Packs: map[int]catalog.Pack{}}
 }
 
-func (d partDir) writeIndex(x *index) error {
+func (d sectionDir) writeIndex(x *index) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(x); err != nil {
 		return err
@@ -98,7 +98,7 @@ func sumsOf(files map[string]frozenFile) map[listing.Sum]bool {
 	return sums
 }
 
-// packsWithPrivateFiles returns the packs that contain a file which is no longer in the part and
+// packsWithPrivateFiles returns the packs that contain a file which is no longer in the section and
 // may be private, so that other hosts must not receive it.
 func (x *index) packsWithPrivateFiles(files map[string]frozenFile, needed map[listing.Sum]bool, found *survey.Survey) map[int]bool {
 	packs := map[int]bool{}
@@ -141,7 +141,7 @@ func isRemoved(path string) bool {
 	return !info.Mode().IsRegular()
 }
 
-// packsToRetire returns the packs to replace, now that the part consists of the given files. The
+// packsToRetire returns the packs to replace, now that the section consists of the given files. The
 // package comment lists the reasons.
 func (x *index) packsToRetire(files map[string]frozenFile, found *survey.Survey, packBytes int64) map[int]bool {
 	needed := sumsOf(files)
@@ -172,7 +172,7 @@ func (x *index) packsToRetire(files map[string]frozenFile, found *survey.Survey,
 }
 
 // withoutLargest returns the pack numbers except for the largest pack, which may hold most of a
-// small part and isn't worth rewriting.
+// small section and isn't worth rewriting.
 func withoutLargest(numbers []int, packs map[int]catalog.Pack) (others []int) {
 	largest := numbers[0]
 	for _, number := range numbers[1:] {

@@ -61,7 +61,7 @@ func checkFree(dir string, neededBytes int64) error {
 
 // packWriter adds contents to new packs, and notes them in an index. It is safe for concurrent use.
 type packWriter struct {
-	dir       partDir
+	dir       sectionDir
 	packBytes int64
 
 	mu    sync.Mutex

@@ -32,7 +32,7 @@ type reader struct {
 	data, frame   bytes.Buffer
 }
 
-// newReaders returns a pool of idle readers, which all parts share. There are two per CPU, because
+// newReaders returns a pool of idle readers, which all sections share. There are two per CPU, because
 // readers also wait for the disk.
 func newReaders(m Meter) chan *reader {
 	count := 2 * runtime.GOMAXPROCS(0)

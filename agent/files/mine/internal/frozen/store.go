@@ -20,13 +20,13 @@ import (
 const version = 1
 
 const (
-	// keepTime is how long a part is kept after its last use.
+	// keepTime is how long a section is kept after its last use.
 	keepTime = 30 * 24 * time.Hour
 	// lockPause is the time between two tries to lock the store.
 	lockPause = 50 * time.Millisecond
 )
 
-// Store is the directory of frozen parts, locked for use by this command.
+// Store is the directory of frozen sections, locked for use by this command.
 type Store struct {
 	dir  string
 	lock *os.File
@@ -69,34 +69,34 @@ func TryOpen(dir string) (*Store, error) {
 // Close unlocks the store. Another command may then remove the packs.
 func (s *Store) Close() { filelock.Release(s.lock) }
 
-// state describes the frozen copy of a part.
+// state describes the frozen copy of a section.
 type state struct {
-	Version     int          `json:"version"`
-	Fingerprint string       `json:"fingerprint"` // empty if the stamps were too new to rely on
-	Digest      string       `json:"digest"`      // the result of update.digest
-	Part        catalog.Part `json:"part"`
+	Version     int             `json:"version"`
+	Fingerprint string          `json:"fingerprint"` // empty if the stamps were too new to rely on
+	Digest      string          `json:"digest"`      // the result of update.digest
+	Section     catalog.Section `json:"part"`
 }
 
-// partDir is the directory of a part.
-type partDir string
+// sectionDir is the directory of a section.
+type sectionDir string
 
-func partDirOf(store, path string) partDir {
+func sectionDirOf(store, path string) sectionDir {
 	key := sha256.Sum256([]byte(path))
-	return partDir(filepath.Join(store, fmt.Sprintf("%x", key[:12])))
+	return sectionDir(filepath.Join(store, fmt.Sprintf("%x", key[:12])))
 }
 
-func (d partDir) file(name string) string { return filepath.Join(string(d), name) }
+func (d sectionDir) file(name string) string { return filepath.Join(string(d), name) }
 
-// readState returns the part's state, or nil if it is unreadable, has another version, or refers to
+// readState returns the section's state, or nil if it is unreadable, has another version, or refers to
 // a missing pack.
-func (d partDir) readState() *state {
+func (d sectionDir) readState() *state {
 	var st state
 	b, _ := os.ReadFile(d.file("state")) // after an error, Unmarshal fails
 	if err := json.Unmarshal(b, &st); err != nil || st.Version != version {
 		return nil
 	}
 
-	for _, pack := range st.Part.Packs {
+	for _, pack := range st.Section.Packs {
 		if !d.has(pack) {
 			return nil
 		}
@@ -104,12 +104,12 @@ func (d partDir) readState() *state {
 	return &st
 }
 
-func (d partDir) has(pack catalog.Pack) bool {
+func (d sectionDir) has(pack catalog.Pack) bool {
 	info, err := os.Stat(d.file(pack.Hash))
 	return err == nil && info.Size() == pack.Size
 }
 
-func (d partDir) writeState(st *state) error {
+func (d sectionDir) writeState(st *state) error {
 	b, err := json.Marshal(st)
 	if err != nil {
 		return err
@@ -117,13 +117,13 @@ func (d partDir) writeState(st *state) error {
 	return d.write("state", b)
 }
 
-func (d partDir) write(name string, b []byte) error {
+func (d sectionDir) write(name string, b []byte) error {
 	return fsutil.WriteAtomically(d.file(name), b, fsutil.WriteOptions{})
 }
 
 // removeOthers removes every file except the state, the index and the given packs. It ignores
 // errors, because the next update tries again.
-func (d partDir) removeOthers(packs map[int]catalog.Pack) {
+func (d sectionDir) removeOthers(packs map[int]catalog.Pack) {
 	needed := map[string]bool{"state": true, "index": true}
 	for _, pack := range packs {
 		needed[pack.Hash] = true
@@ -137,7 +137,7 @@ func (d partDir) removeOthers(packs map[int]catalog.Pack) {
 	}
 }
 
-// Kept describes the stored copy of one part.
+// Kept describes the stored copy of one section.
 type Kept struct {
 	Dir     string
 	Path    string // the directory that was copied; empty if the copy is incomplete
@@ -145,21 +145,21 @@ type Kept struct {
 	LastUse time.Time
 }
 
-// List returns the parts that are stored in dir. It needs no lock.
-func List(dir string) (parts []Kept) {
+// List returns the sections that are stored in dir. It needs no lock.
+func List(dir string) (sections []Kept) {
 	entries, _ := os.ReadDir(dir) // an error means that there is no store
 	for _, e := range entries {
 		if e.IsDir() {
-			parts = append(parts, partDir(filepath.Join(dir, e.Name())).describe())
+			sections = append(sections, sectionDir(filepath.Join(dir, e.Name())).describe())
 		}
 	}
-	return parts
+	return sections
 }
 
-func (d partDir) describe() Kept {
+func (d sectionDir) describe() Kept {
 	k := Kept{Dir: string(d)}
 	if st := d.readState(); st != nil {
-		k.Path = st.Part.Path
+		k.Path = st.Section.Path
 	}
 
 	files, _ := os.ReadDir(string(d)) // an unreadable directory is treated as empty
@@ -174,7 +174,7 @@ func (d partDir) describe() Kept {
 	return k
 }
 
-// removeUnused removes the parts that no snapshot has used for keepTime.
+// removeUnused removes the sections that no snapshot has used for keepTime.
 func (s *Store) removeUnused() {
 	for _, k := range List(s.dir) {
 		if time.Since(k.LastUse) > keepTime {

@@ -22,13 +22,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// update brings the frozen copy of one part up to date.
+// update brings the frozen copy of one section up to date.
 type update struct {
-	dir   partDir
-	found *survey.Survey
-	part  *survey.Part
-	index *index // its Files describe the previous version until commit
-	packs *packWriter
+	dir     sectionDir
+	found   *survey.Survey
+	section *survey.Section
+	index   *index // its Files describe the previous version until commit
+	packs   *packWriter
 
 	unread []unreadFile
 
@@ -46,10 +46,10 @@ type unreadFile struct {
 	mayBeStored bool // same size as before, so maybe only the stamp changed, as after a new hard link
 }
 
-func planUpdate(dir partDir, found *survey.Survey, part *survey.Part) *update {
-	u := &update{dir: dir, found: found, part: part, index: dir.readIndex(), files: map[string]frozenFile{}}
+func planUpdate(dir sectionDir, found *survey.Survey, section *survey.Section) *update {
+	u := &update{dir: dir, found: found, section: section, index: dir.readIndex(), files: map[string]frozenFile{}}
 
-	part.Root.Walk("", func(dir string, e *survey.Entry) {
+	section.Root.Walk("", func(dir string, e *survey.Entry) {
 		if !e.Mode.IsRegular() {
 			return
 		}
@@ -78,7 +78,7 @@ func (u *update) unreadBytes() (bytes int64) {
 	return bytes
 }
 
-// run performs the update, and stores and returns the part's new state. After an error, the
+// run performs the update, and stores and returns the section's new state. After an error, the
 // previous state remains.
 func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, idle chan *reader) (_ *state, err error) {
 	if err := os.MkdirAll(string(u.dir), 0o700); err != nil {
@@ -121,7 +121,7 @@ func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, i
 	}
 
 	st := &state{Version: version, Fingerprint: fingerprint, Digest: u.digest()}
-	st.Part = catalog.Part{Path: u.part.Path, Top: catalog.Encode(top), Packs: u.index.Packs, Bytes: u.part.Root.Bytes()}
+	st.Section = catalog.Section{Path: u.section.Path, Top: catalog.Encode(top), Packs: u.index.Packs, Bytes: u.section.Root.Bytes()}
 	return st, u.commit(st)
 }
 
@@ -149,7 +149,7 @@ func (u *update) commit(st *state) error {
 		return err
 	}
 
-	u.dir.removeOthers(st.Part.Packs)
+	u.dir.removeOthers(st.Section.Packs)
 	return nil
 }
 

@@ -8,26 +8,26 @@ import (
 // PythonCache is the directory in which Python keeps the modules that it has compiled.
 const PythonCache = "__pycache__"
 
-// Changed scans the given parts again, and returns the paths that have changed, appeared or
+// Changed scans the given sections again, and returns the paths that have changed, appeared or
 // disappeared since the first scan. It ignores Python's bytecode caches.
-func (s *Survey) Changed(ctx context.Context, parts []*Part) (paths []string, _ error) {
-	for _, part := range parts {
-		if part.Path == "/" {
-			paths = append(paths, changedSingles(part)...)
+func (s *Survey) Changed(ctx context.Context, sections []*Section) (paths []string, _ error) {
+	for _, section := range sections {
+		if section.Path == "/" {
+			paths = append(paths, changedSingles(section)...)
 			continue
 		}
 
-		now, _, err := s.choice.scanRoots(ctx, []string{part.Path})
+		now, _, err := s.choice.scanRoots(ctx, []string{section.Path})
 		if err != nil {
 			return nil, err
 		}
-		paths = append(paths, differences("", part.Root, now[0].Root)...)
+		paths = append(paths, differences("", section.Root, now[0].Root)...)
 	}
 	return paths, nil
 }
 
-func changedSingles(part *Part) (paths []string) {
-	part.Root.Walk("", func(dir string, e *Entry) {
+func changedSingles(section *Section) (paths []string) {
+	section.Root.Walk("", func(dir string, e *Entry) {
 		if e.Mode.IsDir() {
 			return
 		}

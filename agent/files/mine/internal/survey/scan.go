@@ -20,16 +20,16 @@ import (
 
 // Survey lists the files and environment variables that belong in a snapshot.
 type Survey struct {
-	Parts []*Part
-	Env   []string  // NAME=value
-	Began time.Time // when the scan began
+	Sections []*Section
+	Env      []string  // NAME=value
+	Began    time.Time // when the scan began
 
 	choice *choice
 }
 
-// Part is one scanned directory, with the files that the snapshot includes from it. The special
-// part "/" holds the individual files and links that are outside all other parts.
-type Part struct {
+// Section is one scanned directory, with the files that the snapshot includes from it. The special
+// section "/" holds the individual files and links that are outside all other sections.
+type Section struct {
 	Path string
 	Root *Entry // the file system's root, with the directories down to Path
 
@@ -53,7 +53,7 @@ func Take(ctx context.Context, w *Wish) (*Survey, error) {
 	}
 
 	began := time.Now()
-	parts, linksOut, err := c.scanRoots(ctx, c.outerRoots())
+	sections, linksOut, err := c.scanRoots(ctx, c.outerRoots())
 	if err != nil {
 		return nil, err
 	}
@@ -61,34 +61,34 @@ func Take(ctx context.Context, w *Wish) (*Survey, error) {
 	for _, link := range linksOut {
 		c.addPublicFile(link)
 	}
-	return &Survey{Parts: append(parts, c.singlesPart()), Env: c.variables(), Began: began, choice: c}, nil
+	return &Survey{Sections: append(sections, c.singlesSection()), Env: c.variables(), Began: began, choice: c}, nil
 }
 
-// scanRoots scans each directory in dirs into a Part. It also returns the symbolic links whose
+// scanRoots scans each directory in dirs into a Section. It also returns the symbolic links whose
 // targets are outside all roots.
-func (c *choice) scanRoots(ctx context.Context, dirs []string) (parts []*Part, linksOut []string, _ error) {
+func (c *choice) scanRoots(ctx context.Context, dirs []string) (sections []*Section, linksOut []string, _ error) {
 	s := &scan{choice: c, turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	ctx, s.fail = context.WithCancelCause(ctx)
 	defer s.fail(nil)
 
 	for _, dir := range dirs {
-		part := &Part{Path: dir, Root: newDir("")}
-		parts = append(parts, part)
-		s.enter(ctx, part.Root.dirAt(dir), dir, c.roots[dir])
+		section := &Section{Path: dir, Root: newDir("")}
+		sections = append(sections, section)
+		s.enter(ctx, section.Root.dirAt(dir), dir, c.roots[dir])
 	}
 	s.running.Wait()
 	if ctx.Err() != nil {
 		return nil, nil, context.Cause(ctx)
 	}
 
-	for _, part := range parts {
-		c.withhold(part)
+	for _, section := range sections {
+		c.withhold(section)
 	}
 
 	isWithheld := func(link string) bool {
-		return !slices.ContainsFunc(parts, func(p *Part) bool { return p.Root.find(link) != nil })
+		return !slices.ContainsFunc(sections, func(p *Section) bool { return p.Root.find(link) != nil })
 	}
-	return parts, slices.DeleteFunc(s.linksOut, isWithheld), nil
+	return sections, slices.DeleteFunc(s.linksOut, isWithheld), nil
 }
 
 // scan reads directories in parallel. The choice must not change while it runs.
@@ -130,7 +130,7 @@ func (s *scan) fill(ctx context.Context, dir *Entry, path string, r reach) {
 
 	dir.Children = make([]*Entry, 0, len(infos))
 	for _, info := range infos {
-		if info.IsDir() && r <= programFiles { // if the subdirectory is a root, it is scanned as its own part
+		if info.IsDir() && r <= programFiles { // if the subdirectory is a root, it is scanned as its own section
 			continue
 		}
 
@@ -217,9 +217,9 @@ func (s *scan) noteLink(path, target string) {
 	s.linksOut = append(s.linksOut, path)
 }
 
-// singlesPart returns the part "/", which holds the entries of c.singles that no scan has covered.
-func (c *choice) singlesPart() *Part {
-	part := &Part{Path: "/", Root: newDir("")}
+// singlesSection returns the section "/", which holds the entries of c.singles that no scan has covered.
+func (c *choice) singlesSection() *Section {
+	section := &Section{Path: "/", Root: newDir("")}
 
 	for _, path := range slices.Sorted(maps.Keys(c.singles)) {
 		info, err := os.Lstat(path)
@@ -229,17 +229,17 @@ func (c *choice) singlesPart() *Part {
 		}
 
 		if info.IsDir() {
-			part.Root.dirAt(path)
+			section.Root.dirAt(path)
 		} else if e := entryOf(path, info); e != nil {
-			part.Root.dirAt(filepath.Dir(path)).insert(e)
+			section.Root.dirAt(filepath.Dir(path)).insert(e)
 		}
 	}
 
 	// Programs expect this directory. A task owns all files of its image, so it may write there.
-	if dir := part.Root.dirAt("/var"); dir.Mode.IsDir() {
+	if dir := section.Root.dirAt("/var"); dir.Mode.IsDir() {
 		dir.dirAt("/tmp")
 	}
-	return part
+	return section
 }
 
 // newDir returns a directory entry that exists only as the parent of others. It has no modification

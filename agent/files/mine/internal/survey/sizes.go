@@ -18,7 +18,7 @@ func (e *Entry) Bytes() int64 {
 
 // Bytes returns the size of all files.
 func (s *Survey) Bytes() (bytes int64) {
-	for _, p := range s.Parts {
+	for _, p := range s.Sections {
 		bytes += p.Root.Bytes()
 	}
 	return bytes
@@ -37,7 +37,7 @@ func (s *Survey) Largest(count int) (largest []catalog.DirSize) {
 	tenth := s.Bytes() / 10
 
 	var open []sizedDir
-	for _, p := range s.Parts {
+	for _, p := range s.Sections {
 		if p.Path != "/" {
 			top := p.Root.dirAt(p.Path)
 			open = append(open, sizedDir{catalog.DirSize{Path: p.Path, Bytes: top.Bytes()}, top})

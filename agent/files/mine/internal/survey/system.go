@@ -21,9 +21,9 @@ func (c *choice) systemDirOf(path string) string {
 	return c.system[at]
 }
 
-// IsDiscovered reports whether a part is a directory outside the system that the user has not named.
-func (s *Survey) IsDiscovered(part *Part) bool {
-	return part.Path != "/" && s.choice.systemDirOf(part.Path) == "" && !s.choice.asked[part.Path]
+// IsDiscovered reports whether a section is a directory outside the system that the user has not named.
+func (s *Survey) IsDiscovered(section *Section) bool {
+	return section.Path != "/" && s.choice.systemDirOf(section.Path) == "" && !s.choice.asked[section.Path]
 }
 
 // WasSystemSoftware reports whether a removed file was a world-readable system program or library.

@@ -12,21 +12,21 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
-// withhold removes the private files of installations from a scanned part, and lists them in
-// part.Withheld.
-func (c *choice) withhold(part *Part) {
+// withhold removes the private files of installations from a scanned section, and lists them in
+// section.Withheld.
+func (c *choice) withhold(section *Section) {
 	for top, r := range c.roots {
-		dir := part.Root.find(top)
-		if r != allFiles || dir == nil || !filename.Within(top, part.Path) || c.isAsked(top) || !isOpen(top) {
+		dir := section.Root.find(top)
+		if r != allFiles || dir == nil || !filename.Within(top, section.Path) || c.isAsked(top) || !isOpen(top) {
 			continue
 		}
 
 		if !hasOnlyPackages(top) {
 			i := &installation{choice: c, top: top}
-			part.Withheld = append(part.Withheld, i.prune(dir, top, false)...)
+			section.Withheld = append(section.Withheld, i.prune(dir, top, false)...)
 		}
 	}
-	slices.Sort(part.Withheld)
+	slices.Sort(section.Withheld)
 }
 
 // isOpen reports whether all users can read an installation's bin directory, or its top directory

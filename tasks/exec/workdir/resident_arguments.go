@@ -17,44 +17,44 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// In this file, a part is a large argument that calls only read (package opaque). A process that
-// may read the cache gets a symbolic link to the cached file. Any other process gets a hard link or
-// a copy, which is kept as long as the next call uses the same part.
+// Calls only read their large arguments (package opaque). A process that may read the cache gets a
+// symbolic link to the cached file. Any other process gets a hard link or a copy, which is kept as long
+// as the next call uses the same argument.
 
-// partCopies records, by name, the copies of large arguments that are kept between calls.
-type partCopies map[string]partCopy
+// argumentCopies records, by name, the copies of large arguments that are kept between calls.
+type argumentCopies map[string]argumentCopy
 
-type partCopy struct {
+type argumentCopy struct {
 	blob  string
 	stamp changes.Stamp
 }
 
-func isPart(in *tasks.Input) bool {
-	return in.Blob != "" && strings.HasPrefix(in.Name, opaque.PartPrefix) && !strings.Contains(in.Name, "/")
+func isArgument(in *tasks.Input) bool {
+	return in.Blob != "" && strings.HasPrefix(in.Name, opaque.ArgumentPrefix) && !strings.Contains(in.Name, "/")
 }
 
-// removeOtherParts removes the copies that the call t doesn't need, and any that an earlier call
+// removeOtherArguments removes the copies that the call t doesn't need, and any that an earlier call
 // has changed.
-func (r *Resident) removeOtherParts(t *tasks.Task) {
-	for name, kept := range r.parts {
+func (r *Resident) removeOtherArguments(t *tasks.Task) {
+	for name, kept := range r.arguments {
 		isNeeded := slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return in.Name == name && in.Blob == kept.blob })
 		if st, err := r.work.Lstat(name); isNeeded && err == nil && kept.stamp.IsUnchanged(changes.StampOf(st)) {
 			continue
 		}
 
 		r.work.RemoveAll(name) // if this fails, Reset finds the file
-		delete(r.parts, name)
+		delete(r.arguments, name)
 	}
 }
 
-// placeParts links a call's large arguments from the cache where possible. It returns the names of
+// placeArguments links a call's large arguments from the cache where possible. It returns the names of
 // the inputs that are now present and so needn't be copied.
-func (r *Resident) placeParts(ctx context.Context, a *tasks.Attempt, inputs []tasks.Input) (present map[string]bool, err error) {
+func (r *Resident) placeArguments(ctx context.Context, a *tasks.Attempt, inputs []tasks.Input) (present map[string]bool, err error) {
 	present = map[string]bool{}
 	for i := range inputs {
 		in := &inputs[i]
-		_, present[in.Name] = r.parts[in.Name]
-		if present[in.Name] || !isPart(in) || !r.readsCache() {
+		_, present[in.Name] = r.arguments[in.Name]
+		if present[in.Name] || !isArgument(in) || !r.readsCache() {
 			continue
 		}
 
@@ -102,11 +102,11 @@ func (r *Resident) releaseLinked() {
 
 func (r *Resident) noteCopies(placed []tasks.Input) {
 	for _, in := range placed {
-		if !isPart(&in) {
+		if !isArgument(&in) {
 			continue
 		}
 		if st, err := r.work.Lstat(in.Name); err == nil {
-			r.parts[in.Name] = partCopy{in.Blob, changes.StampOf(st)}
+			r.arguments[in.Name] = argumentCopy{in.Blob, changes.StampOf(st)}
 		}
 	}
 }

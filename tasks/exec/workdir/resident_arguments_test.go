@@ -14,8 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-func TestCopyOfPartServesConsecutiveCalls(t *testing.T) {
-	const name = opaque.PartPrefix + "a"
+func TestCopyOfArgumentServesConsecutiveCalls(t *testing.T) {
+	const name = opaque.ArgumentPrefix + "a"
 	opened := 0
 
 	call := &tasks.Attempt{Task: &tasks.Task{Callee: &tasks.Callee{OwnInputs: []string{name}}}}
