@@ -25,7 +25,6 @@ require (
 	github.com/netresearch/go-cron v0.19.0
 	github.com/pelletier/go-toml/v2 v2.4.3
 	github.com/prometheus/client_golang v1.25.0
-	github.com/restic/chunker v0.6.0
 	github.com/shirou/gopsutil/v4 v4.26.12
 	github.com/yuin/goldmark/v2 v2.2.1
 	go.etcd.io/bbolt v1.5.1

@@ -34,7 +34,6 @@ require (
 	github.com/moby/sys/mountinfo v0.8.0 // indirect
 	github.com/netresearch/go-cron v0.19.0 // indirect
 	github.com/power-devops/perfstat v0.0.0-20260916203055-22a1a467d9f0 // indirect
-	github.com/restic/chunker v0.6.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	github.com/shirou/gopsutil/v4 v4.26.12 // indirect
 	github.com/yusufpapurcu/wmi v1.2.4 // indirect

@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"context"
 	"crypto/sha256"
 	"hash/maphash"
 	"io"
@@ -14,8 +15,8 @@ import (
 // Index lists the files of a local blob, so that Match can search them. It takes less memory than a
 // Listing, and hashes a file only when its sum is needed. It is safe for concurrent use.
 type Index struct {
-	files []indexedFile // constant, apart from the sums
-	mu    sync.Mutex    // guards the sums; it is held while a file is hashed
+	files []indexedFile // constant, apart from the sums and the chunks
+	mu    sync.Mutex    // guards those; it is held while a file is hashed
 }
 
 type indexedFile struct {
@@ -96,4 +97,27 @@ func (x *Index) sumOf(f Found) Sum {
 		}
 	}
 	return f.sum
+}
+
+func (x *Index) knownChunks(f *indexedFile) []chunk.Chunk {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return f.chunks
+}
+
+// chunksOf returns the chunks of a file of the blob, or nil if it cannot be read. It remembers them if
+// grain is the one for the file's own size.
+func (x *Index) chunksOf(ctx context.Context, f Found, grain chunk.Grain) []chunk.Chunk {
+	isOwnGrain := grain == chunk.GrainFor(f.Size)
+	if known := x.knownChunks(f.indexedFile); known != nil && isOwnGrain {
+		return known
+	}
+
+	chunks, _ := chunk.Cut(ctx, f.Data(), grain)
+	if isOwnGrain {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		f.chunks = chunks
+	}
+	return chunks
 }

@@ -230,10 +230,7 @@ func (m *Matching) Changed() (ranges []chunk.Range) {
 // can split its own files meanwhile.
 func (m *Matching) CutEarlier(ctx context.Context) {
 	for _, w := range m.changedFiles() {
-		grain := chunk.GrainFor(w.Size)
-		if w.earlierChunks = w.earlier.chunks; w.earlierChunks == nil || grain != chunk.GrainFor(w.earlier.Size) {
-			w.earlierChunks, _ = chunk.Cut(ctx, w.earlier.Data(), grain) // an unreadable file has no chunks
-		}
+		w.earlierChunks = w.earlier.base.index.chunksOf(ctx, w.earlier, chunk.GrainFor(w.Size))
 	}
 }
 
@@ -308,7 +305,7 @@ func (m *Matching) index(files []File, first int) *Index {
 	for i, w := range m.files[first:][:len(files)] {
 		x.files[i].chunks = w.chunks
 		if w.equal.exists() {
-			x.files[i].chunks = w.equal.chunks
+			x.files[i].chunks = w.equal.base.index.knownChunks(w.equal.indexedFile)
 		}
 	}
 	return x

@@ -45,3 +45,18 @@ func TestEarlierVersionIsNotCutAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlierVersionIsCutOnceAndNotHashedForAFileWithoutASum(t *testing.T) {
+	data := bytes.Repeat([]byte("program"), 100_000)
+	file := &countingReader{ReaderAt: bytes.NewReader(data)}
+	base := NewBase(file, IndexOf(OfFile(int64(len(data)), Sum{}).Files), "app")
+
+	for range 2 {
+		wanted := OfFile(int64(len(data)), Sum{}).Files
+		wanted[0].Name = "app"
+		Match(t.Context(), wanted, []*Base{base}).CutEarlier(t.Context())
+	}
+	if file.bytes != len(data) {
+		t.Errorf("%d bytes were read, want %d", file.bytes, len(data))
+	}
+}

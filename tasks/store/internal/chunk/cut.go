@@ -4,20 +4,26 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"math/bits"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/restic/chunker"
 )
 
-// These constants are part of the protocol. Nodes with other values would find no common chunks.
+// The average size of a chunk is between 2 KiB and 1 MiB. Like gear and the rules in cutter, this is
+// part of the protocol: nodes with other values would find no common chunks.
 const (
-	// polynomial is an irreducible polynomial of degree 53, for the rolling hash.
-	polynomial = chunker.Pol(0x3DA3358B4DC173)
-	// The average size of a chunk is between 2 KiB and 1 MiB.
 	minGrain Grain = 11
 	maxGrain Grain = 20
 )
+
+// gear has a random number for each byte value.
+var gear = func() (table [256]uint64) {
+	for b := range table {
+		table[b] = xxhash.Sum64([]byte{byte(b)})
+	}
+	return table
+}()
 
 const (
 	// maxChunks bounds the memory for a list. It is enough for a content of 1 TiB.
@@ -73,37 +79,48 @@ func Cut(ctx context.Context, content *io.SectionReader, grain Grain) ([]Chunk, 
 
 // cutter splits the data passed to add into chunks, and collects them.
 type cutter struct {
-	rolling *chunker.BaseChunker
+	average int64
+	rolling uint64         // the gear hash, which depends on the last 64 bytes
 	sum     *xxhash.Digest // the current chunk's hash so far
 	size    int64          // the current chunk's size so far
 	chunks  []Chunk
 }
 
-func newCutter(grain Grain) *cutter {
-	// The rolling hash skips the first half of an average chunk, which halves its cost.
-	average := uint(1) << grain
-	rolling := chunker.NewBase(polynomial,
-		chunker.WithBaseBoundaries(average/2, 8*average),
-		chunker.WithBaseAverageBits(int(grain)-1))
-
-	return &cutter{rolling: rolling, sum: xxhash.New()}
-}
+func newCutter(grain Grain) *cutter { return &cutter{average: 1 << grain, sum: xxhash.New()} }
 
 func (c *cutter) add(b []byte) {
 	for len(b) > 0 {
-		n := c.rolling.NextSplitPoint(b)
-		isEnd := n >= 0
-		if !isEnd {
-			n = len(b)
-		}
-
+		n, isEnd := c.findEnd(b)
 		c.sum.Write(b[:n]) // never fails
 		c.size += int64(n)
 		b = b[n:]
+
 		if isEnd {
 			c.endChunk()
 		}
 	}
+}
+
+// findEnd returns how many bytes of b belong to the current chunk, and whether it ends there. A chunk
+// has between half and eight times the average size. Skipping that first half also halves the cost.
+func (c *cutter) findEnd(b []byte) (n int, isEnd bool) {
+	if skipped := c.average/2 - c.size; skipped > 0 {
+		return int(min(skipped, int64(len(b)))), false
+	}
+
+	allowed := 8*c.average - c.size
+	b = b[:min(allowed, int64(len(b)))]
+	below := math.MaxUint64 / uint64(c.average/2)
+
+	rolling := c.rolling
+	for i, value := range b {
+		if rolling = rolling<<1 + gear[value]; rolling < below {
+			return i + 1, true
+		}
+	}
+
+	c.rolling = rolling
+	return len(b), int64(len(b)) == allowed
 }
 
 func (c *cutter) endChunk() {
@@ -114,4 +131,5 @@ func (c *cutter) endChunk() {
 	c.chunks = append(c.chunks, Chunk{Size: c.size, Sum: c.sum.Sum64()})
 	c.sum.Reset()
 	c.size = 0
+	c.rolling = 0
 }

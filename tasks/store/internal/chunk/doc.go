@@ -13,10 +13,11 @@
 //
 // # Cutting
 //
-// A chunk ends where a rolling hash of its last bytes has a certain value
-// (github.com/restic/chunker). So inserting bytes changes only the chunks around them. The average
-// chunk size is near the square root of the content's size, which balances the size of the list
-// against the cost of one change.
+// A chunk ends where a rolling hash of its last bytes is small enough, so inserting bytes changes only
+// the chunks around them. It is the gear hash of FastCDC (Xia et al., USENIX ATC 2016), because a Rabin
+// fingerprint would take longer than all other steps of a rebuild's download. The average chunk size is
+// near the square root of the content's size, which balances the size of the list against the cost of
+// one change.
 //
 // # Trust
 //
