@@ -170,9 +170,8 @@ func (p *pack) setBlob(hash string, size int64) {
 	}
 }
 
-// encode returns the manifest of a tree whose packs are all known.
-func (t *Tree) encode(packs []*pack) ([]byte, error) {
-	w := filetree.NewManifestWriter()
+// encode adds a tree whose packs are all known to w, and returns the manifest.
+func (t *Tree) encode(w *filetree.ManifestWriter, packs []*pack) ([]byte, error) {
 	for _, p := range packs {
 		if p.sent.Size > 0 {
 			w.AddMember(filetree.Member{Hash: p.sent.Hash, Size: p.sent.Size})

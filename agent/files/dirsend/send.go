@@ -53,7 +53,11 @@ func (t *Tree) Send(ctx context.Context, to Agent, record *Record, present []*ta
 			return stored, nil, nil
 		}
 	}
+	return t.sendPacks(ctx, to, record, packs, filetree.NewManifestWriter())
+}
 
+// sendPacks uploads the packs of the tree, and then the manifest that results from adding it to w.
+func (t *Tree) sendPacks(ctx context.Context, to Agent, record *Record, packs []*pack, w *filetree.ManifestWriter) (_ tasks.Content, notes []string, err error) {
 	defer func() {
 		if err != nil {
 			withdraw(ctx, to, packs)
@@ -69,7 +73,7 @@ func (t *Tree) Send(ctx context.Context, to Agent, record *Record, present []*ta
 		return tasks.Content{}, nil, err
 	}
 
-	manifest, err := t.encode(packs)
+	manifest, err := t.encode(w, packs)
 	if err != nil {
 		return tasks.Content{}, nil, err
 	}
@@ -83,7 +87,7 @@ func (t *Tree) Send(ctx context.Context, to Agent, record *Record, present []*ta
 
 // sendAgain repeats the upload of an unchanged tree without any data, if the agent still has all of it.
 func (t *Tree) sendAgain(ctx context.Context, to Agent, packs []*pack, present []*tasks.Content) (_ tasks.Content, isStored bool) {
-	manifest, err := t.encode(packs)
+	manifest, err := t.encode(filetree.NewManifestWriter(), packs)
 	if err != nil {
 		return tasks.Content{}, false
 	}

@@ -54,6 +54,23 @@ type Tree struct {
 	CheckInPlace func(source string) error
 }
 
+// NewTree returns an empty tree, and a packer that lists files in it.
+func NewTree() (*Tree, *filetree.Packer) {
+	t := &Tree{ListedAt: time.Now().Add(-changes.Tick), CheckInPlace: func(string) error { return nil }}
+	return t, filetree.NewLister(func(e *filetree.Entry, path string, st fs.FileInfo) { t.Files = append(t.Files, fileOf(e, path, st)) })
+}
+
+func fileOf(e *filetree.Entry, path string, st fs.FileInfo) File {
+	f := File{Entry: *e, Source: path, Shown: path}
+	if path != "" {
+		f.Stamp = changes.StampOf(st)
+		if filetree.Linked(st) { // the entries for its other names refer to this one
+			f.IfGone = Fail
+		}
+	}
+	return f
+}
+
 // reading is one pass over some files of a tree.
 type reading struct {
 	*Tree

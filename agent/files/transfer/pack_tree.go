@@ -9,12 +9,10 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
-	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -39,8 +37,8 @@ func (p *Packer) packTree(into Files, files []InputFile, s Selection) error {
 	var apart []*separateFile
 
 	list := sync.OnceValues(func() (*dirsend.Tree, error) {
-		t := &dirsend.Tree{ListedAt: time.Now().Add(-changes.Tick), CheckInPlace: p.dirs.checkAround}
-		to := filetree.NewLister(func(e *filetree.Entry, path string, st fs.FileInfo) { t.Files = append(t.Files, fileOf(e, path, st)) })
+		t, to := dirsend.NewTree()
+		t.CheckInPlace = p.dirs.checkAround
 		to.Note = func(s string) { notes = append(notes, s) }
 		to.Apart = func(path, name string, st fs.FileInfo) bool {
 			canTravelAlone := st.Size() >= minSeparateBytes && !filetree.HasHoles(st) && tasks.CheckName(name) == nil
@@ -77,17 +75,6 @@ func (p *Packer) packTree(into Files, files []InputFile, s Selection) error {
 	return p.packOrDescribe(u, func() (digest.Sum, error) {
 		return p.describeTree(func(to *filetree.Packer) error { return s.addAll(to, files, s.Filter.Open) })
 	})
-}
-
-func fileOf(e *filetree.Entry, path string, st fs.FileInfo) dirsend.File {
-	f := dirsend.File{Entry: *e, Source: path, Shown: path}
-	if path != "" {
-		f.Stamp = changes.StampOf(st)
-		if filetree.Linked(st) { // the entries for its other names refer to this one
-			f.IfGone = dirsend.Fail
-		}
-	}
-	return f
 }
 
 func pathsOf(files []InputFile) (paths []string) {

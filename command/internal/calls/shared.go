@@ -3,11 +3,13 @@ package calls
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"path"
 	"slices"
 	"sync"
 
+	"github.com/scagent/scagent/agent/files/dirsend"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
@@ -64,10 +66,18 @@ func (f *files) branch() (restore func()) {
 
 // uploadTree uploads a new tree that consists of the current tree and the added files.
 func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*tasks.Content, error) {
-	r, w := io.Pipe()
+	replaced := namesOf(added)
+	keeps := func(name string) bool { return !replaced.covers(name) }
 
+	if old := f.common.Tree; old != nil && filetree.IsTreeName(old.Blob) {
+		if merged, err := f.amendTree(ctx, added, keeps); !errors.Is(err, errors.ErrUnsupported) {
+			return merged, err
+		}
+	}
+
+	r, w := io.Pipe()
 	var writing sync.WaitGroup
-	writing.Go(func() { w.CloseWithError(f.writeTree(ctx, w, added)) })
+	writing.Go(func() { w.CloseWithError(f.writeTree(ctx, w, added, keeps)) })
 	defer writing.Wait()
 	defer r.Close()
 
@@ -75,23 +85,42 @@ func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*ta
 	return &tasks.Content{Blob: hash, Size: size}, err
 }
 
+// amendTree implements uploadTree for a tree with a manifest, whose data needn't be copied.
+func (f *files) amendTree(ctx context.Context, added []transfer.InputFile, keeps func(string) bool) (*tasks.Content, error) {
+	t, lister := dirsend.NewTree()
+	if err := f.addFiles(lister, added); err != nil {
+		return nil, err
+	}
+
+	merged, notes, err := t.Amend(ctx, f.client, f.common.Tree.Blob, keeps)
+	for _, note := range notes {
+		f.builder.Note(note)
+	}
+	return &merged, err
+}
+
+func (f *files) addFiles(to *filetree.Packer, added []transfer.InputFile) error {
+	to.Note = f.builder.Note
+	to.Exclude = f.exclude
+	for _, in := range added {
+		if err := to.Add(in.Path, in.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // writeTree writes the entries of the current tree that aren't being replaced, followed by the
 // added files.
-func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.InputFile) error {
+func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.InputFile, keeps func(string) bool) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	w := filetree.NewWriter(buffered)
 
-	if err := f.copyTree(ctx, w, namesOf(added)); err != nil {
+	if err := f.copyTree(ctx, w, keeps); err != nil {
 		return err
 	}
-
-	packer := filetree.NewPacker(w)
-	packer.Note = f.builder.Note
-	packer.Exclude = f.exclude
-	for _, in := range added {
-		if err := packer.Add(in.Path, in.Name); err != nil {
-			return err
-		}
+	if err := f.addFiles(filetree.NewPacker(w), added); err != nil {
+		return err
 	}
 
 	if err := w.Close(); err != nil {
@@ -102,7 +131,7 @@ func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.In
 
 // copyTree copies the current tree to w, skipping the replaced names. It reads the tree from the
 // agent, because the local files may have changed since they were uploaded.
-func (f *files) copyTree(ctx context.Context, w *filetree.Writer, replaced nameSet) error {
+func (f *files) copyTree(ctx context.Context, w *filetree.Writer, keeps func(string) bool) error {
 	if f.common.Tree == nil {
 		return nil
 	}
@@ -113,7 +142,7 @@ func (f *files) copyTree(ctx context.Context, w *filetree.Writer, replaced nameS
 	}
 	defer old.Close()
 
-	return filetree.CopyEntries(w, filetree.NewReader(old), func(name string) bool { return !replaced.covers(name) })
+	return filetree.CopyEntries(w, filetree.NewReader(old), keeps)
 }
 
 // nameSet is a set of paths relative to the work directory.

@@ -125,7 +125,7 @@ func (s *Store) openRelatives(ctx context.Context, k *Kin, host string) *relativ
 			}
 
 			manifests++
-			for member, files := range filesByMember(manifest) {
+			for member, files := range manifest.FilesByMember() {
 				index := func(string) *listing.Index { return listing.IndexOf(filesInMember(files)) }
 				add(Member{member.Hash, files[0].Name}, files[0].DataBytes < member.Size, index)
 			}

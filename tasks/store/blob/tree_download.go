@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"net/http"
 	"os"
 	"time"
@@ -204,7 +203,7 @@ func (s *Store) reportTree(t *transfer, name string, report Report) {
 // returns the plans by hash, and the size of the missing members that have none.
 func (d *download) planMembers(ctx context.Context, m *filetree.Manifest) (plans map[string]*assembly, wholeBytes int64, closeBases func()) {
 	var wanted []listing.File
-	for member, files := range filesByMember(m) {
+	for member, files := range m.FilesByMember() {
 		if d.s.Has(member.Hash) {
 			continue
 		}
@@ -223,7 +222,7 @@ func (d *download) planMembers(ctx context.Context, m *filetree.Manifest) (plans
 
 	plans = map[string]*assembly{}
 	first := 0
-	for member, files := range filesByMember(m) {
+	for member, files := range m.FilesByMember() {
 		if first == len(wanted) || wanted[first].At != files[0].End-files[0].DataBytes {
 			continue
 		}
@@ -237,27 +236,6 @@ func (d *download) planMembers(ctx context.Context, m *filetree.Manifest) (plans
 		first += len(files)
 	}
 	return plans, wholeBytes, relatives.close
-}
-
-// filesByMember yields each member of a manifest with the files that it contains.
-func filesByMember(m *filetree.Manifest) iter.Seq2[filetree.Member, []*filetree.Listed] {
-	return func(yield func(filetree.Member, []*filetree.Listed) bool) {
-		var files []*filetree.Listed
-		for i := range m.Entries {
-			e := &m.Entries[i]
-			if e.DataBytes == 0 {
-				continue
-			}
-
-			files = append(files, e)
-			if member := m.Members[e.Member]; e.Offset+e.DataBytes == member.Size {
-				if !yield(member, files) {
-					return
-				}
-				files = nil
-			}
-		}
-	}
 }
 
 // filesInMember describes files by their positions in their member.

@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"io"
+	"iter"
 )
 
 // These limit the memory that a manifest takes. A larger directory is sent as a plain tree.
@@ -47,6 +48,27 @@ type Listed struct {
 	Offset int64 // of the data in that member
 
 	Encoded []byte // the head
+}
+
+// FilesByMember yields each member with the files that it contains.
+func (m *Manifest) FilesByMember() iter.Seq2[Member, []*Listed] {
+	return func(yield func(Member, []*Listed) bool) {
+		var files []*Listed
+		for i := range m.Entries {
+			e := &m.Entries[i]
+			if e.DataBytes == 0 {
+				continue
+			}
+
+			files = append(files, e)
+			if member := m.Members[e.Member]; e.Offset+e.DataBytes == member.Size {
+				if !yield(member, files) {
+					return
+				}
+				files = nil
+			}
+		}
+	}
 }
 
 // ParseManifest decodes a manifest, and keeps referring to encoded. The fields are:
@@ -155,6 +177,12 @@ func (m *ManifestWriter) AddFile(e *Entry, l Layout, sum Sum) error {
 	err := m.w.headWithLayout(e, l)
 	m.addData(l.Bytes(), sum)
 	return err
+}
+
+// AddListed adds an entry of another manifest.
+func (m *ManifestWriter) AddListed(e *Listed) {
+	m.tree.Write(e.Encoded)
+	m.addData(e.DataBytes, e.Sum)
 }
 
 func (m *ManifestWriter) addData(bytes int64, sum Sum) {
