@@ -198,6 +198,39 @@ type LinePrinter struct {
 	prefix bool
 	color  bool
 	tasks  map[int]*partials // by index; tasks that have not ended
+	tags   Tags              // if set, they replace the labels
+}
+
+// Tags holds the input of each task of a map job, by the index of the task's events, for -tag.
+type Tags map[int]string
+
+// Add records the input of a task. It does nothing if t is nil. A newline is escaped, so that the
+// tag stays on the line that it belongs to.
+func (t Tags) Add(index int, input string) {
+	if t != nil {
+		t[index] = strings.ReplaceAll(input, "\n", `\n`)
+	}
+}
+
+// Only returns a copy of t that has the tag of one task, or nil if t is nil.
+func (t Tags) Only(index int) Tags {
+	if t == nil {
+		return nil
+	}
+	return Tags{index: t[index]}
+}
+
+// NewListPrinter returns the printer for the output of a map job. With tags, each line begins with
+// its task's input and a tab, and the printer deletes a task's tag after its result. isLive means
+// that the events of several tasks are interleaved.
+func NewListPrinter(s *Streams, tags Tags, isLive bool) Printer {
+	if tags == nil && !isLive {
+		return NewRawPrinter(s)
+	}
+
+	p := NewLinePrinter(s, tags != nil, false)
+	p.tags = tags
+	return p
 }
 
 // partials are the unfinished last lines of a task.
@@ -220,6 +253,7 @@ func (p *LinePrinter) Event(label string, e *api.StreamEvent) {
 		if v := returnedValue(e.Result); v != nil {
 			p.PrintLine(label, e.Index, Stdout, v)
 		}
+		delete(p.tags, e.Index)
 	}
 }
 
@@ -293,6 +327,8 @@ func (p *LinePrinter) name(label string, index int, stream string) string {
 	switch {
 	case !p.prefix:
 		return ""
+	case p.tags != nil:
+		return p.tags[index] + "\t"
 	case p.color && stream == Stdout:
 		return fmt.Sprintf("\x1b[%dm%s:\x1b[0m ", 32+index%5, label)
 	}

@@ -30,7 +30,9 @@ type AttachOptions struct {
 	Bar    bool
 	Joblog string
 
-	JSONStream bool // only map sets it
+	// Only map sets these.
+	JSONStream bool
+	Tags       follow.Tags
 }
 
 func attachFlags(o *AttachOptions, f *cmdflag.Set) {
@@ -159,10 +161,10 @@ func (a *attachment) newPrinter() follow.Printer {
 		return log
 	case a.IsList && o.Lines:
 		format := follow.Format{Advice: "to see only each task's final attempt, attach without -lb", IsExact: !a.Submitted.Checkpoints}
-		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(a.Out, false, false), a.Out, format)
+		log.Printer = follow.NewRepeatFilter(follow.NewListPrinter(a.Out, o.Tags, true), a.Out, format)
 		return log
 	case a.IsList && !o.JSON:
-		log.Printer = follow.NewRawPrinter(a.Out)
+		log.Printer = follow.NewListPrinter(a.Out, o.Tags, false)
 	default:
 		log.Printer = a.Printer
 	}

@@ -35,6 +35,7 @@ var alternatives = [][]string{
 
 	// The form of the output
 	{"json", "json-stream", "fold", "lb"},
+	{"json", "json-stream", "tag"},
 	{"json-stream", "k", "lb"},
 	{"json-stream", "group"},
 }

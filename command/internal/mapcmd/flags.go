@@ -34,6 +34,7 @@ type mapOptions struct {
 	noEmpty      bool
 	keep         bool
 	lines        bool
+	tag          bool
 	bar          bool
 	joblog       string
 	resume       bool
@@ -54,7 +55,7 @@ type mapOptions struct {
 // parallelFlags maps flags of GNU parallel to their scagent equivalents, for error messages.
 var parallelFlags = map[string]string{
 	"arg-file": "-a", "null": "-0", "no-run-if-empty": "-r", "keep-order": "-k", "line-buffer": "-lb", "jobs": "-j", "P": "-j", "max-procs": "-j",
-	"retries": "-retry", "return": "-out", "trc": "-in and -out", "results": "-json", "tag": "-json", "link": ":::+", "transfer": "-in {}", "transferfile": "-in", "basefile": "-in",
+	"retries": "-retry", "return": "-out", "trc": "-in and -out", "results": "-json", "link": ":::+", "transfer": "-in {}", "transferfile": "-in", "basefile": "-in",
 	"eta": "-bar", "progress": "-bar", "max-args": "-N", "S": "-on", "sshlogin": "-on", "wd": "-dir", "workdir": "-dir", "dryrun": "-dry-run",
 	"csv": "-colsep ,", "pipepart": "-pipe", "block-size": "-block",
 }
@@ -97,6 +98,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("Output")
 	f.Bool(&o.keep, "k", "print the output in input order; with -detach, this applies to scagent attach")
 	f.Bool(&o.lines, "lb", "print each line immediately instead of waiting for its task to finish")
+	f.Bool(&o.tag, "tag", "print the task's input and a tab before each line")
 	f.Bool(&o.bar, "bar", "show progress (default: only on a terminal)")
 	f.Bool(&o.JSONStream, "json-stream", "print a line of JSON for each event")
 	f.Bool(&o.DryRun, "dry-run", "print each task's command, in order, without running anything")
@@ -141,7 +143,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 }
 
 // followingFlags are the flags that need the job to run in the foreground.
-var followingFlags = []string{"lb", "json-stream", "joblog", "resume", "resume-failed"}
+var followingFlags = []string{"lb", "tag", "json-stream", "joblog", "resume", "resume-failed"}
 
 // check separates the command from its inputs, and rejects invalid combinations of flags.
 func (o *mapOptions) check(operands []string) (err error) {
@@ -230,8 +232,8 @@ func (o *mapOptions) checkInputs() error {
 		return errors.New("-hedge can't be used with -attempts 1, because it may start a task twice")
 	case o.keep && (o.lines || o.JSONStream):
 		return fmt.Errorf("-k can't be used with %s, which prints output immediately", o.typed("lb", "json-stream"))
-	case o.lines && (o.JSON || o.JSONStream):
-		return fmt.Errorf("-lb can't be used with %s", o.typed("json", "json-stream"))
+	case (o.lines || o.tag) && (o.JSON || o.JSONStream):
+		return fmt.Errorf("%s can't be used with %s", o.typed("lb", "tag"), o.typed("json", "json-stream"))
 	case o.Detach && len(following) > 0:
 		return o.detachedError(following[0])
 	case o.RunOptions.Key != "" && (o.resume || o.resumeFailed):

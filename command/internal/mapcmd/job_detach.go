@@ -27,7 +27,17 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 		return cmdutil.ExitOK, sender.PrintSubmitted(ctx, m.Env, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
 	}
 
-	view := &jobcmd.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
+	if run.Duplicate && o.tag { // the earlier job may have other inputs
+		earlier, err := m.Client.RunTasks(ctx, run.Run)
+		if err != nil {
+			return 0, err
+		}
+		for _, t := range earlier.Tasks {
+			m.tags.Add(t.Index, t.Input)
+		}
+	}
+
+	view := &jobcmd.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream, Tags: m.tags}
 	view.Common = o.Common
 	view.OutDir = "." // the job has already recorded where its files go
 	view.AsSubmitted = true
@@ -87,6 +97,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 				return err
 			}
 
+			m.tags.Add(int(in.Index), in.Text)
 			sent++
 			if m.bar != nil && time.Since(said) >= barEvery {
 				said = time.Now()

@@ -73,6 +73,7 @@ type mapper struct {
 	refused        error            // why the agent accepts no more tasks
 	failed         error            // why files could not be written
 	openJobs       map[int]*openJob // by the index of the task
+	tags           follow.Tags      // nil without -tag
 	current        *openJob         // the input whose event is being handled
 	conflicts      int              // how many conflicts came before the one in failed
 	sameConflicts  int              // how many consecutive earlier tasks had the conflict in failed
@@ -115,6 +116,10 @@ func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		bar:       newBar(s.Env, o),
 		noticed:   wake.New(),
 		openJobs:  map[int]*openJob{},
+	}
+
+	if o.tag {
+		m.tags = follow.Tags{}
 	}
 
 	m.Out.Bar = m.bar
@@ -334,6 +339,7 @@ func (m *mapper) inspect(e *api.StreamEvent) bool {
 	if !m.o.JSONStream {
 		e.Index = job.order // WholePrinter orders the tasks by Index
 	}
+	m.tags.Add(e.Index, job.Text)
 	if e.Result == nil {
 		m.Hint.Event(e)
 	}
@@ -431,6 +437,8 @@ func (m *mapper) result(end follow.Ending) {
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
 		worker := render.If(t.Worker != "", job.worker) // without a worker, the label is the number of the task
 		m.summary.AddTask(outcome.FailedInput(&job.Input), worker, outcome.CauseOf(t), t)
+	} else if outcome.FailedBefore(t) {
+		m.summary.AddRetried(outcome.FailedInput(&job.Input))
 	}
 }
 

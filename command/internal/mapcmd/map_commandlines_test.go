@@ -51,7 +51,7 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 				"scagent: error: 1 of 3 tasks failed on w with exit status 2 (input \"2\")\n" +
 				"scagent: hint: see the failures with: scagent status ID\nscagent: hint: rerun them with: scagent retry -wait ID\n"},
 		{"failures, quietly", []string{"-q", "exit"}, "1\n0\n2", 2, "", ""},
-		{"retried", []string{"-retry", "1", "flaky"}, "x", 0, "x 2\n", ""},
+		{"retried", []string{"-retry", "1", "flaky"}, "x", 0, "x 2\n", "scagent: note: 1 task passed only on a retry (input \"x\")\n"},
 		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: error: neither worker is named w9\n"},
 		{"a bad input", []string{"-q", "-k", "{}"}, "echo\n\ny", 125, "", "scagent: error: input 2 (\"\"): invalid task: argv[0] is empty, expected the program to run\n"},
 		{"bar", []string{"-bar", "echo", ":::", "x"}, "", 0, "x", ""},

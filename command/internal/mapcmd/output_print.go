@@ -13,7 +13,7 @@ import (
 )
 
 // newMapPrinter returns the printer for the options of map.
-func newMapPrinter(o *mapOptions, s *follow.Streams, log *follow.Joblog) follow.Printer {
+func newMapPrinter(o *mapOptions, s *follow.Streams, tags follow.Tags, log *follow.Joblog) follow.Printer {
 	switch {
 	case o.JSONStream:
 		log.Printer = follow.NewJSONPrinter(s, true)
@@ -21,20 +21,20 @@ func newMapPrinter(o *mapOptions, s *follow.Streams, log *follow.Joblog) follow.
 	case o.lines:
 		format := follow.Format{Continues: o.HasCheckpoint(), Advice: "to print only the final attempt, drop -lb"}
 		format.IsExact = !format.Continues
-		log.Printer = follow.NewRepeatFilter(follow.NewLinePrinter(s, false, false), s, format)
+		log.Printer = follow.NewRepeatFilter(follow.NewListPrinter(s, tags, true), s, format)
 		return log
 	}
 
-	log.Printer = newTaskPrinter(o, s)
+	log.Printer = newTaskPrinter(o, s, tags)
 	return follow.NewWholePrinter(log, o.keep)
 }
 
 // newTaskPrinter returns the printer for tasks that have ended.
-func newTaskPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
+func newTaskPrinter(o *mapOptions, s *follow.Streams, tags follow.Tags) follow.Printer {
 	if o.JSON {
 		return follow.NewJSONPrinter(s, false)
 	}
-	return follow.NewRawPrinter(s)
+	return follow.NewListPrinter(s, tags, false)
 }
 
 // barEvery is how often the bar is drawn.

@@ -68,7 +68,7 @@ func (m *mapper) saveOutput(job *openJob, result *api.StreamEvent) error {
 	}
 
 	saved := follow.NewStreams(&cmdutil.Env{Stdout: s.fileOf(job.Seq, "stdout"), Stderr: s.fileOf(job.Seq, "stderr"), Quiet: m.Env.Quiet})
-	whole.Preview(newTaskPrinter(m.o, saved), job.worker, result)
+	whole.Preview(newTaskPrinter(m.o, saved, m.tags.Only(result.Index)), job.worker, result)
 	return saved.Flush()
 }
 

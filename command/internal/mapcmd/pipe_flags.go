@@ -50,6 +50,7 @@ var notOfPipe = []struct {
 }{
 	{[]string{"array", "stdin"}, "each task reads a block of standard input"},
 	{[]string{"0", "r", "colsep", "no-quotes"}, "lines are passed on unchanged"},
+	{[]string{"tag"}, "a block has no name"},
 	{[]string{"py", "node", "js", "func"}, "a function has no standard input"},
 	{[]string{"detach", "at", "every", "key", "limit", "out-temp"}, "blocks aren't stored; hint: split the data into files, and use -stdin {}"},
 }

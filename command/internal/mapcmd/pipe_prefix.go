@@ -39,11 +39,11 @@ func (p *prefixPrinter) Event(label string, e *api.StreamEvent) {
 // setPrinter sets the printer for the options of map.
 func (m *mapper) setPrinter() {
 	if !m.o.printsPrefix() {
-		m.printer = newMapPrinter(m.o, m.Out, m.log.out)
+		m.printer = newMapPrinter(m.o, m.Out, m.tags, m.log.out)
 		return
 	}
 
-	m.log.out.Printer = newTaskPrinter(m.o, m.Out)
+	m.log.out.Printer = newTaskPrinter(m.o, m.Out, nil)
 	m.prefix = &prefixPrinter{Printer: m.log.out, finished: map[int]bool{}}
 	m.printer = follow.NewWholePrinter(m.prefix, true)
 }

@@ -62,6 +62,8 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 		if n.Several {
 			n.reported = err
 		}
+	case n.Causes != nil && FailedBefore(t):
+		n.Causes.AddRetried(n.Causes.failureOf(t))
 	}
 }
 

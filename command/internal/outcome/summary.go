@@ -24,6 +24,10 @@ const (
 	maxCauseFailed  = 5
 )
 
+// maxRetried is how many of the tasks that passed only on a retry are named. It is higher than
+// maxCauseFailed, because no other command lists them.
+const maxRetried = 20
+
 // Summary groups failures by their cause.
 type Summary struct {
 	Of      string // the noun for what failed, such as "task"; the default is "input"
@@ -31,6 +35,7 @@ type Summary struct {
 	More    int // the number of failures whose causes aren't listed
 	Total   int // the number of tasks in the job, or 0 if unknown
 	missing missingProgram
+	retried named // the tasks that passed only on a retry
 }
 
 // failure is an input or a task that failed.
@@ -70,12 +75,38 @@ func (s *Summary) failureOf(t *api.TaskStatus) failure {
 // cause is a group of failures that have the same reason.
 type cause struct {
 	text    string
-	varies  bool // the failures' texts differ, but only in their numbers
-	count   int
-	workers []string  // the first few, plus one to trigger "and others"
-	failed  []failure // the first few
+	varies  bool     // the failures' texts differ, but only in their numbers
+	workers []string // the first few, plus one to trigger "and others"
 	kept    keptExample
+	named
 }
+
+// named counts tasks, and remembers the first few of them in the order of the list.
+type named struct {
+	count int
+	first []failure
+}
+
+func (n *named) add(f failure, limit int) {
+	n.count++
+	at, _ := slices.BinarySearchFunc(n.first, f.seq, func(f failure, seq int) int { return f.seq - seq })
+	n.first = slices.Insert(n.first, at, f)
+	n.first = n.first[:min(len(n.first), limit)]
+}
+
+// FailedBefore reports whether an earlier attempt of t ran and failed. An attempt that was lost with
+// its worker, or that a copy overtook, says nothing about the task.
+func FailedBefore(t *api.TaskStatus) bool {
+	return slices.ContainsFunc(t.Attempts, func(a api.AttemptStatus) bool {
+		return a.Attempt != t.Attempt && slices.Contains(ownFailures, a.Reason)
+	})
+}
+
+// ownFailures are the ways in which a program or function that has started can fail.
+var ownFailures = []tasks.Code{tasks.Exit, tasks.Signalled, tasks.Timeout, tasks.Failed, tasks.Panic}
+
+// AddRetried adds a task that succeeded after an earlier attempt had failed.
+func (s *Summary) AddRetried(f failure) { s.retried.add(f, maxRetried) }
 
 // CauseOf says how a task failed, like FailureText, but with a shorter text for a missing program.
 func CauseOf(t *api.TaskStatus) string {
@@ -135,15 +166,11 @@ func (s *Summary) add(f failure, worker, why string) *cause {
 	}
 
 	c := s.causes[i]
-	c.count++
+	c.add(f, maxCauseFailed)
 	c.varies = c.varies || why != c.text
 	if worker != "" && len(c.workers) <= maxCauseWorkers && !slices.Contains(c.workers, worker) {
 		c.workers = append(c.workers, worker)
 	}
-
-	at, _ := slices.BinarySearchFunc(c.failed, f.seq, func(f failure, seq int) int { return f.seq - seq })
-	c.failed = slices.Insert(c.failed, at, f)
-	c.failed = c.failed[:min(len(c.failed), maxCauseFailed)]
 	return c
 }
 
@@ -175,6 +202,9 @@ func (s *Summary) messages() (messages []cmdmsg.Line) {
 		add(cmdmsg.Error, fmt.Sprintf("%d more %s", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
 	}
 
+	if s.retried.count > 0 {
+		add(cmdmsg.Note, s.share(s.retried)+" passed only on a retry"+s.names(s.retried))
+	}
 	for _, c := range s.causes {
 		add(cmdmsg.Note, c.kept.line)
 	}
@@ -188,29 +218,18 @@ func (s *Summary) messages() (messages []cmdmsg.Line) {
 //	2 of 10 tasks failed on n1 and n2 with exit status 1 (inputs "7" and "9")
 //	1 of 10 tasks failed on n1 (input "7"): timed out after 1s
 func (s *Summary) describe(c *cause) string {
-	count := fmt.Sprintf("%d %s", c.count, tasks.Plural(c.count, "task", "tasks"))
-	if s.Total > 1 {
-		count = fmt.Sprintf("%d of %d tasks", c.count, s.Total)
-	}
-
 	workers := slices.Sorted(slices.Values(c.workers[:min(len(c.workers), maxCauseWorkers)]))
 	if len(workers) < len(c.workers) {
 		workers = append(workers, "others")
 	}
-
-	names := lists.Map(c.failed, func(f failure) string { return f.name })
-	if more := c.count - len(c.failed); more > 0 {
-		names = append(names, fmt.Sprint(more, " more"))
-	}
-	noun := cmp.Or(s.Of, "input") + render.If(c.count > 1, "s")
 
 	verb := " failed"
 	if strings.HasPrefix(c.text, "cancelled") {
 		verb = " didn't finish"
 	}
 
-	text := count + verb + render.Prefixed(" on ", joinWithAnd(workers))
-	which := fmt.Sprintf(" (%s %s)", noun, joinWithAnd(names))
+	text := s.share(c.named) + verb + render.Prefixed(" on ", joinWithAnd(workers))
+	which := s.names(c.named)
 	why := c.text
 	if status, isExit := strings.CutPrefix(why, "exit "); isExit {
 		why = "exit status " + status
@@ -220,6 +239,25 @@ func (s *Summary) describe(c *cause) string {
 		return text + " with " + why + which
 	}
 	return text + which + render.If(c.varies, ", for example") + ": " + why
+}
+
+// share says how many of the job's tasks n counts, as in "2 of 10 tasks".
+func (s *Summary) share(n named) string {
+	if s.Total > 1 {
+		return fmt.Sprintf("%d of %d tasks", n.count, s.Total)
+	}
+	return fmt.Sprintf("%d %s", n.count, tasks.Plural(n.count, "task", "tasks"))
+}
+
+// names lists the tasks of n, as in ` (inputs "7" and "9")`.
+func (s *Summary) names(n named) string {
+	names := lists.Map(n.first, func(f failure) string { return f.name })
+	if more := n.count - len(n.first); more > 0 {
+		names = append(names, fmt.Sprint(more, " more"))
+	}
+
+	noun := cmp.Or(s.Of, "input") + render.If(n.count > 1, "s")
+	return fmt.Sprintf(" (%s %s)", noun, joinWithAnd(names))
 }
 
 // isBareStatus matches a cause that reads well after "failed with".
