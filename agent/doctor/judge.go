@@ -250,7 +250,8 @@ func unreached(p *Peer) api.Finding {
 			return finding(api.CauseNoHost, forGood(p, fmt.Sprintf("start that host or correct the address, or if it's already up, open port %d in its firewall", p.At.Port())),
 				"can't reach %s: nothing answers at that address", p)
 		}
-		return finding(api.CauseTCP, openThere(p), "connections to %s are dropped: a firewall on or before that host blocks TCP port %d", p, p.At.Port())
+		return finding(api.CauseTCP, "if that is still its address, "+openThere(p),
+			"connections to %s are dropped: the host's address has changed, or a firewall on or before it blocks TCP port %d", p, p.At.Port())
 	case Refused:
 		return finding(api.CauseNotRunning, forGood(p, `run "scagent agent" on that host, or check whether -bind gave its agent another address or port`),
 			"no agent is listening at %s", p.At)

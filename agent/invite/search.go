@@ -258,6 +258,7 @@ func (s *search) notFound(tried int, hosts []string) error {
 	case tried > 0:
 		return errors.New("no host on this network has an invitation with this code, which may be mistyped, used or expired" + again)
 	}
-	return errors.New("no host on this network has an open invitation, so the code may be used or expired" + again +
-		"; hint: if that host is on another network, or multicast is blocked, add -join HOST")
+	return errors.New("found no host with an open invitation" +
+		"; hint: if the inviting host is on another network, or multicast is blocked, add -join HOST" +
+		`; hint: if the code has been used or has expired, get a new one with "scagent invite" on a host in the pool`)
 }

@@ -312,7 +312,7 @@ func (b *Beacon) send(conn Conn, hello, failedBefore bool) bool {
 
 	b.count(&b.stats.SendErrors)
 	if !failedBefore {
-		b.cfg.log().Warn("beacon: can't announce this agent, will try again", "error", err)
+		b.cfg.log().Warn("beacon: can't announce this agent by multicast, will try again", "error", err)
 	}
 	return true
 }

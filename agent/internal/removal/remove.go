@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -124,7 +125,11 @@ func (r *Remover) findHost(hosts []api.KnownHost, name string) (api.KnownHost, e
 	for _, h := range hosts {
 		if h.ID == name || !isID && h.Name == name {
 			found = append(found, h)
-			ids = append(ids, h.ID)
+			state := "last seen " + h.LastSeen.Local().Format(time.DateTime)
+			if h.Present {
+				state = "alive"
+			}
+			ids = append(ids, fmt.Sprintf("%s (%s at %s)", h.ID, state, h.Addr))
 		}
 	}
 
@@ -136,7 +141,7 @@ func (r *Remover) findHost(hosts []api.KnownHost, name string) (api.KnownHost, e
 	case len(found) == 0:
 		return api.KnownHost{}, fmt.Errorf("no host matches %q; hint: list the hosts with: scagent members; hint: to lock out everyone who has the secret, run: scagent secret rotate -now", name)
 	case len(found) > 1:
-		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; hint: use the IDs of the ones to remove: %v", name, ids)
+		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; hint: use the IDs of the ones to remove: %s", name, strings.Join(ids, ", "))
 	case found[0].ID == r.conns.ID:
 		return api.KnownHost{}, fmt.Errorf("%s can't remove itself, because it would know the new secret; hint: run the command on a host that stays in the pool", name)
 	}

@@ -97,9 +97,10 @@ func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Dia
 	list := []api.Finding{{Cause: api.CauseNoAgent, Text: "no agent is running on this host", Remedy: "start one", Command: "scagent agent"}}
 	if portTaken(ctx) {
 		list = append(list, api.Finding{
-			Cause:   api.CausePortTaken,
-			Text:    fmt.Sprintf("another program is using port %d on this host", port.DefaultNumber),
-			Remedy:  "stop it, or choose another port with -bind and use that port in -join on the other hosts. To find the program",
+			Cause: api.CausePortTaken,
+			Text:  fmt.Sprintf("another user's agent or another program is using port %d on this host", port.DefaultNumber),
+			Remedy: `ask that user to share the agent with -api-group, or for a code from "scagent invite". ` +
+				"Your own agent takes another port, which other hosts then need in -join. To find the program",
 			Command: fmt.Sprintf("ss -lntup 'sport = :%d'", port.DefaultNumber),
 		})
 	}

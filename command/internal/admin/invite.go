@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -111,9 +112,13 @@ func printInvitation(ctx context.Context, e *cmdutil.Env, c *client.Client, o *i
 			where = fmt.Sprintf("up to %d hosts", o.Uses)
 		}
 
-		text = fmt.Sprintf("Run this on %s within %s:\n  %s\n", where, validityText(o.valid), agentcmd.AgentLine(i.ShortCode, &info, false)) +
-			fmt.Sprintf("Where an agent or a program is already running:\n  scagent join -code %s\n", i.ShortCode) +
-			fmt.Sprintf("From another network, add -join with this host's name or address, as in: -join %s\n", tasks.QuoteWord(info.Addr))
+		line := agentcmd.AgentLine(i.ShortCode, &info, false)
+		_, join, hasJoin := strings.Cut(line, " -join ")
+		text = fmt.Sprintf("Run this on %s within %s:\n  %s\n", where, validityText(o.valid), line) +
+			fmt.Sprintf("Where an agent or a program is already running:\n  scagent join -code %s%s\n", i.ShortCode, render.Prefixed(" -join ", join))
+		if !hasJoin {
+			text += fmt.Sprintf("From another network, add -join with this host's name or address, as in: -join %s\n", tasks.QuoteWord(info.Addr))
+		}
 	}
 	return e.Print(o.JSON, i, text)
 }

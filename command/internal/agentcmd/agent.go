@@ -92,6 +92,9 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 	defer output.close()
 	e.Stderr = output
 	logger, filter := newAgentLogger(output, o)
+	if e.ErrTerminal && o.speaksSentences() {
+		logger = newNarrator(e.Messages())
+	}
 
 	agent.TuneHeap()
 	stopReleasing := cmdutil.Background(context.Background(), releaseMemoryAtRest)
@@ -124,6 +127,7 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 type runningAgent interface {
 	Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, error)
 	Info() api.Info
+	Self() membership.Member
 	APIMembers() []api.Member
 	WatchMembers(context.Context) iter.Seq[membership.Change]
 	SetGivenData(json.RawMessage) error

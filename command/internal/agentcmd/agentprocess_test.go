@@ -60,6 +60,8 @@ func (a *fakeAgent) StartsAgain() bool { return a.copied }
 
 func (a *fakeAgent) APIMembers() []api.Member { return a.members }
 
+func (a *fakeAgent) Self() membership.Member { return membership.Member{Self: true} }
+
 func (a *fakeAgent) WatchMembers(context.Context) iter.Seq[membership.Change] {
 	return slices.Values([]membership.Change(nil))
 }

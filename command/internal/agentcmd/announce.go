@@ -66,7 +66,7 @@ func (p *agentProcess) announceMembers() (stop func()) {
 
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		a := newAnnouncer(p.env.Messages())
+		a := newAnnouncer(p.env.Messages(), p.agent.Self().Boot)
 		for change := range p.agent.WatchMembers(ctx) {
 			a.announce(&change)
 		}
@@ -78,18 +78,42 @@ func (p *agentProcess) announceMembers() (stop func()) {
 	}
 }
 
-// maxAnnouncements is how many changes are announced in a row, so that joining a large pool doesn't flood the terminal.
+// maxAnnouncements is how many messages of one kind are printed in a row, so that a large pool or a
+// long list doesn't flood the terminal.
 const maxAnnouncements = 10
 
-// announcer prints a message when a member joins, leaves or fails, up to a rate limit.
-type announcer struct {
+// throttle prints messages up to a rate limit, and then says once that it omits some.
+type throttle struct {
 	out        cmdmsg.Printer
 	limit      *rate.Limiter
+	more       string
 	isSkipping bool
 }
 
-func newAnnouncer(out cmdmsg.Printer) *announcer {
-	return &announcer{out: out, limit: rate.NewLimiter(rate.Every(time.Second), maxAnnouncements)}
+func newThrottle(out cmdmsg.Printer, more string) *throttle {
+	return &throttle{out: out, limit: rate.NewLimiter(rate.Every(time.Second), maxAnnouncements), more: more}
+}
+
+func (t *throttle) say(text string) {
+	t.isSkipping = t.isSkipping && t.limit.Tokens() < maxAnnouncements // until the flood has ended
+
+	switch {
+	case t.limit.Allow():
+		t.out.Status("%s", text)
+	case !t.isSkipping:
+		t.isSkipping = true
+		t.out.Status("%s", t.more)
+	}
+}
+
+// announcer prints a message when a member joins, leaves or fails.
+type announcer struct {
+	*throttle
+	boot string // of this agent
+}
+
+func newAnnouncer(out cmdmsg.Printer, boot string) *announcer {
+	return &announcer{newThrottle(out, "more hosts are joining or leaving; hint: list them with: scagent members"), boot}
 }
 
 var changeTexts = map[membership.ChangeKind]string{
@@ -102,16 +126,16 @@ func (a *announcer) announce(c *membership.Change) {
 	m := &c.Member
 	isCommand := m.Traits.Has(membership.Transient) && !m.Has(membership.RoleWorker)
 	isOtherHost := !m.Self && !isCommand && !m.Traits.Has(membership.Replicated)
-	if changeTexts[c.Kind] == "" || !isOtherHost {
+	text := changeTexts[c.Kind]
+	if text == "" || !isOtherHost {
 		return
 	}
 
-	switch {
-	case a.limit.Allow():
-		a.isSkipping = false
-		a.out.Status("%s (%s) %s", printable.Text(m.Name), m.AddrPort.Addr(), changeTexts[c.Kind])
-	case !a.isSkipping:
-		a.isSkipping = true
-		a.out.Status("more hosts are joining or leaving; hint: list them with: scagent members")
+	if startedEarlier := membership.OlderBoot(m.Boot, a.boot); startedEarlier && c.Kind == membership.MemberJoined {
+		text = "is in the pool"
 	}
+	if addr := m.AddrPort.Addr(); !addr.IsLinkLocalUnicast() { // nobody knows a host by such an address
+		text = fmt.Sprintf("(%s) %s", addr, text)
+	}
+	a.say(printable.Text(m.Name) + " " + text)
 }

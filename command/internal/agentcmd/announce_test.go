@@ -14,8 +14,8 @@ import (
 func TestAnnouncerNamesOnlyOtherHostsAndNeverFloods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b strings.Builder
-		a := newAnnouncer(cmdmsg.Printer{Writer: func() io.Writer { return &b }})
-		host := membership.Member{Name: "n2", AddrPort: netip.MustParseAddrPort("10.0.0.2:44201")}
+		a := newAnnouncer(cmdmsg.Printer{Writer: func() io.Writer { return &b }}, "m5")
+		host := membership.Member{Name: "n2", Boot: "m6", AddrPort: netip.MustParseAddrPort("10.0.0.2:44201")}
 
 		for _, c := range []membership.Change{
 			{Kind: membership.MemberJoined, Member: membership.Member{Name: "n1", Self: true}},
@@ -37,4 +37,15 @@ func TestAnnouncerNamesOnlyOtherHostsAndNeverFloods(t *testing.T) {
 			t.Errorf("1,000 hosts got %d lines, want %d and a hint of two", lines, maxAnnouncements)
 		}
 	})
+}
+
+func TestNewcomerDoesNotSayThatOlderHostsJoined(t *testing.T) {
+	var b strings.Builder
+	a := newAnnouncer(cmdmsg.Printer{Writer: func() io.Writer { return &b }}, "m5")
+	older := membership.Member{Name: "h1", Boot: "m4", AddrPort: netip.MustParseAddrPort("[fe80::1%eth0]:44201")}
+
+	a.announce(&membership.Change{Kind: membership.MemberJoined, Member: older})
+	if want := "scagent: h1 is in the pool\n"; b.String() != want {
+		t.Errorf("the announcer printed %q, want %q", b.String(), want)
+	}
 }

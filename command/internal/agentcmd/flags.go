@@ -92,7 +92,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.List(&o.TaskEnv, "task-env", "`NAME[=VALUE]`: set this environment variable for all tasks and setups on this host; NAME alone passes on the agent's own value (repeatable)")
 	f.List(&o.onEvent, "on-event", "`NAME=COMMAND`: run COMMAND in a shell on this host for each event that matches NAME, see: scagent help hooks (repeatable)")
 	f.Duration(&o.HookTimeout, "hook-timeout", "stop an -on-event command after `DURATION`")
-	f.Choice(&o.logLevel, "log-level", "`TRACE|DEBUG|INFO|WARN|ERR`: log messages of this level and above to standard error")
+	f.Choice(&o.logLevel, "log-level", "`TRACE|DEBUG|INFO|WARN|ERR`: log messages of this level and above to standard error. On a terminal, the agent prints sentences instead of a log, unless this or -log-format is set")
 	f.Choice(&o.logFormat, "log-format", "`text|json|journald`: write the log in this format")
 	f.Text(&o.Metrics, "metrics", "`ADDR:PORT`: serve this agent's Prometheus metrics at this address, under /metrics")
 	f.Duration(&o.drainTimeout, "drain-timeout", "when the agent stops, wait up to `DURATION` for running tasks to finish")

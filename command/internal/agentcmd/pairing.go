@@ -130,7 +130,7 @@ func (p *pairing) joinPatiently(ctx context.Context) {
 		isTooLate := !invite.IsCode(p.code) && time.Now().After(deadline)
 		if isTooLate || !mayPass {
 			p.code = ""
-			p.log().Error("agent: can't join with -code: " + printable.Text(err.Error()))
+			p.log().Error("agent: can't join with -code, so this host is in a pool of its own: " + printable.Text(err.Error()))
 			return
 		}
 	}
@@ -265,7 +265,9 @@ func awaitJoined(ctx context.Context, pool string, state func() (api.Info, []api
 	if hasMet {
 		text += fmt.Sprintf(" (%d members)", len(members))
 	}
-	text += render.Prefixed(", whose hosts can now run tasks here as user ", printable.Text(strings.TrimPrefix(info.Policy.RunAs, "uid ")))
+	if !strings.HasPrefix(info.TaskAccess, api.RunsNoPrograms) {
+		text += render.Prefixed(", whose hosts can now run tasks here as user ", printable.Text(strings.TrimPrefix(info.Policy.RunAs, "uid ")))
+	}
 
 	if !hasMet {
 		text += "; note: that host hasn't appeared among the members yet; hint: if it doesn't, find out why with: scagent doctor"
