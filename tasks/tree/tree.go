@@ -4,8 +4,8 @@
 // To pack the directory dir under the name "src":
 //
 //	var packed bytes.Buffer
-//	w := filetree.NewWriter(&packed)
-//	if err := filetree.NewPacker(w).Add(dir, "src"); err != nil {
+//	w := tree.NewWriter(&packed)
+//	if err := tree.NewPacker(w).Add(dir, "src"); err != nil {
 //		return err
 //	}
 //	if err := w.Close(); err != nil {
@@ -14,7 +14,7 @@
 //
 // To unpack a tree below root, an *os.Root:
 //
-//	u := filetree.NewUnpacker(root)
+//	u := tree.NewUnpacker(root)
 //	if err := u.Unpack(ctx, &packed, "."); err != nil {
 //		return err
 //	}
