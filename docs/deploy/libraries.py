@@ -45,8 +45,8 @@ PLATFORMS = {
     # npm has one name for these two. The program for armv6 runs on both.
     "linux_arm7": Platform(linux("armv7l"), None),
     "linux_arm6": Platform("linux_armv6l", "linux-arm"),
-    "darwin_amd64": Platform("macosx_12_0_x86_64", "darwin-x64"),
-    "darwin_arm64": Platform("macosx_12_0_arm64", "darwin-arm64"),
+    "darwin_amd64": Platform("macosx_13_0_x86_64", "darwin-x64"),
+    "darwin_arm64": Platform("macosx_13_0_arm64", "darwin-arm64"),
     "windows_amd64": Platform("win_amd64", "win32-x64"),
 }
 
