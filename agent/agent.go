@@ -42,8 +42,24 @@ import (
 )
 
 // Agent is a member of a pool. It runs tasks for other members, and submits tasks to them. Create
-// one with New. Most programs need only Handle, Start and Stop, and make their calls through a
-// tasks.Func, as the package comment shows.
+// one with New, and make calls through a tasks.Func, as the package comment shows.
+//
+// Most programs need only five methods: Handle registers functions, Start joins the pool, Members
+// lists it, Jobs manages the stored jobs, and Stop ends the agent. The others are for these uses:
+//
+//   - Running commands and lists: Submit, SubmitMany, OpenBatch, Run, Task, Tasks, Cancel, Change.
+//   - Large files: PutBlob, OpenBlob, DropBlob.
+//   - Events and requests: Send, On, Events, Request, Answer.
+//   - Watching the pool: Self, KnownMembers, AwaitMembers, WatchMembers.
+//   - Joining: Join, JoinError, Invite, JoinInvited, Keep, Keepers.
+//   - This node's work and data: Use, TasksHere, SetAvailable, ChangeAvailability, Data, SetData,
+//     ChangeData.
+//   - Reloading the configuration: SetGivenData, SetHooks, SetJoin, SetRetain, SetSlots.
+//   - Health and HTTP: Ready, Info, Diagnose, APIHandler, Page.
+//   - Stopping in steps: BeginStop, Drain, LongestGrace, Interrupt, Leave, Close.
+//   - Finding out why the agent ended: Done, Err, Copied, StartsAgain.
+//
+// Any other method serves package tasks or the scagent command.
 //
 // Its methods may be called from any goroutine. Those that need the pool return ErrNotStarted
 // before Start, and ErrClosed after Stop.

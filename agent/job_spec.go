@@ -48,7 +48,7 @@ type JobSpec struct {
 	// points outside the uploaded directory.
 	CopyLinks bool
 
-	// Image is the container image for the task and its setup, such as images.Named("node:22").
+	// Image is the container image for the task and its setup, such as images.Named("node:26").
 	// Default: Task.Image.
 	Image ImageSource
 }
