@@ -33,7 +33,7 @@ simulate() {
   GOGC=400 go test -vet=off -count 1 -timeout 3h "$@"
 }
 
-prepare_hosts() { install_client_tools && install_tools git-annex && install_from_conda uv && install_jupyter; }
+prepare_hosts() { install_client_tools && install_tools git-annex gotestsum python3-pytest python3-pytest-cov && install_from_conda uv && install_jupyter; }
 suite_hosts() { long -skip "$long_lists|^TestWithLastRelease$" ./test/endtoend; }
 
 # TestThousandAgents holds 9 GB, which the garbage collector would let grow to more than twice that.
