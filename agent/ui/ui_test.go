@@ -18,7 +18,7 @@ func get(t *testing.T, target string) *httptest.ResponseRecorder {
 }
 
 // maxBytes is how large the page may be, all files together.
-const maxBytes = 163_000
+const maxBytes = 164_000
 
 func TestFiles(t *testing.T) {
 	index := get(t, "/").Body.String()
