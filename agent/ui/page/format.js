@@ -48,18 +48,23 @@ export function clock(time) {
 	return d.toDateString() === new Date().toDateString() ? t : `${d.toLocaleDateString('sv')} ${t}`;
 }
 
-// JavaScript rounds integers above 2^53, so parse turns them into strings that begin with this mark.
-const mark = `integer${Math.random().toString(36).slice(2)}:`;
-const marked = new RegExp(`"${mark}(-?\\d+)"`, 'g');
-const literals = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-const protect = (literal) => (/^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal)) ? `"${mark}${literal}"` : literal);
+// JavaScript rewrites numbers such as 1.10, and sorts keys such as "2" first. parse prevents both by
+// turning them into strings that begin with this mark.
+const mark = `literal${Math.random().toString(36).slice(2)}:`;
+const marked = new RegExp(`"${mark}([^"]*)"(?!:)`, 'g');
+const literals = /"(\d+)":|"[^"\\]*(?:\\.[^"\\]*)*"|(-?\d[\d.eE+-]*)/g;
 
-// parse and stringify are JSON's functions, but keep all digits of the integers in users' data.
-export const parse = (text) => JSON.parse(/[:,[]\s*-?\d{16}/.test(text) ? text.replace(literals, protect) : text);
-export const stringify = (v, indent) => JSON.stringify(v, null, indent)?.replace(marked, '$1');
+function protect(literal, key, digits) {
+	if (key) return `"${mark}${key}":`;
+	return digits && String(Number(digits)) !== digits ? `"${mark}${digits}"` : literal;
+}
+
+// parse and stringify are JSON's functions, but keep the digits and the order in users' data.
+export const parse = (text) => JSON.parse(/"(data|result)":(?!null)/.test(text) ? text.replace(literals, protect) : text);
+export const stringify = (v, indent) => JSON.stringify(v, null, indent)?.replace(marked, '$1').replaceAll(mark, '');
 
 // json formats a value on one line: strings without quotes, and an object as key=value pairs.
 export function json(v) {
 	const text = (x) => (typeof x === 'string' ? x.replace(mark, '') : stringify(x));
-	return typeof v === 'object' && !Array.isArray(v) ? Object.entries(v ?? {}).map(([k, x]) => `${k}=${text(x)}`).join('  ') : text(v) ?? '';
+	return typeof v === 'object' && !Array.isArray(v) ? Object.entries(v ?? {}).map(([k, x]) => `${text(k)}=${text(x)}`).join('  ') : text(v) ?? '';
 }
