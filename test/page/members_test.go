@@ -1,6 +1,9 @@
 package page
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestHostsShowRolesAndData(t *testing.T) {
 	c := newCluster(t)
@@ -61,4 +64,22 @@ func TestHostsAreFoundAsTheirRowsShowThem(t *testing.T) {
 	p.write("#where", "disk=ssd")
 	p.sees("#explanation", "1 host with “disk=ssd”")
 	p.lacks(".members .row", "w1")
+}
+
+func TestLongHostNamesAreShownWhole(t *testing.T) {
+	c := newCluster(t)
+	c = c.at("lab-workstation-01", c.http)
+	c.start("lab-workstation-01", "-bind", c.join, "-http", c.http)
+	c.start("lab-workstation-02", "-bind", "127.0.0.1:0", "-join", c.join)
+
+	p := c.open()
+	p.counts(".members .row", "lab-workstation", 2)
+	for _, width := range []int64{1024, 1280, 1366, 1920} {
+		p.must(p.b.Look(width, 660, "light"))
+		p.shoot(fmt.Sprint(width))
+		cut := p.text(`[...document.querySelectorAll('.members .row .name')].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.title)`)
+		if cut != "" {
+			t.Errorf("these names are cut off at %d pixels: %s", width, cut)
+		}
+	}
 }

@@ -23,7 +23,7 @@ export function make(view) {
 	keepers = el('p.figures', { id: 'keepers', hidden: true });
 	const box = el('div.members');
 	view.append(home, el('div.hosts', el('h2.unseen', 'Hosts'), summary, keepers, el('div.bar', search, action, explanation), box));
-	const columns = [['pick', el('span.unseen', 'Selected')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', el('span.unseen', 'Roles and data')]];
+	const columns = [['pick', el('span.unseen', 'Selected')], ['name', 'Host'], ['why', el('span.unseen', 'State')], ['slots', 'Slots'], ['load', 'Load'], ['memory', 'Memory used'], ['work', 'Tasks'], ['data', el('span.unseen', 'Roles and data')]];
 	list = new List(box, { render, key: (m) => m.id, open: (m) => openMember(m.id), toggle, label: 'Hosts', columns });
 	for (const what of ['members', 'tasks', 'runs', 'keepers']) on(what, draw);
 	on('second', () => home.checkVisibility() && drawHome(home));
