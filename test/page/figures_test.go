@@ -40,3 +40,33 @@ func TestJobsAreDescribedTruthfully(t *testing.T) {
 		t.Errorf("the job has a rate, though only one task has run: %s", about)
 	}
 }
+
+func TestLargeFailureHidesNoOlderOnes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs thousands of processes")
+	}
+
+	c := startCluster(t)
+	c.fail("submit", "-name", "first", "false")
+	c.fail("submit", "-name", "second", "false")
+	c.fail("map", "-name", "thousands", "-array", "1-2100", "false")
+	p := c.open()
+	p.counts("#wrong .failed li", "", 3)
+
+	t.Run("a count from some of the tasks is a lower bound", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		p.sees("#wrong .cause", "at least 1,000 × exit 1")
+	})
+
+	t.Run("failed jobs outlast the list of recent jobs", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		for range 500 {
+			p.text(`import('./page/api.js').then(({ call }) => call('POST', 'v1/tasks', { task: { kind: 'command', argv: ['true'] } }))`)
+		}
+
+		p.reload()
+		for _, name := range []string{"thousands", "second", "first"} {
+			p.sees("#wrong a", name)
+		}
+	})
+}

@@ -60,9 +60,10 @@ func newCrowd(t *testing.T) *crowd {
 
 func (c *crowd) APIMembers() []api.Member { return c.members }
 
-// Runs fills the list with other runs, so that the page has to look for the one with failures.
-func (c *crowd) Runs(limit int) (list []master.Summary) {
-	for i := range limit {
+// Runs lists the run of many tasks, and fills the list with other runs.
+func (c *crowd) Runs(limit int) []master.Summary {
+	list := []master.Summary{c.run}
+	for i := range limit - 1 {
 		at := c.run.QueuedAt.Add(-time.Minute)
 		list = append(list, master.Summary{Run: c.run.Run.Plus(2*manyTasks + i), Line: "true", Counts: master.Counts{Done: 1}, QueuedAt: at, StartedAt: at, FinishedAt: at})
 	}

@@ -7,7 +7,7 @@ import { byName, clock, count, lines } from './format.js';
 import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
-import { causes, hasProblems, health, isOnTime, takesTasks, waitText } from './rules.js';
+import { causes, failures, hasFailed, hasProblems, health, isOnTime, takesTasks, waitText } from './rules.js';
 import { changed, members, now, runs } from './store.js';
 
 const day = 86400e3;
@@ -22,7 +22,8 @@ function causesOf(r) {
 	if (a.version !== version) {
 		answers.set(r.run, Object.assign(a, { version }));
 		get(`v1/runs/${r.run}?job=1`).then((o) => {
-			a.groups = causes(o.tasks).map((g) => ({ ...g, tasks: { length: g.tasks.length } }));
+			const atLeast = o.tasks.filter(hasFailed).length < failures(o) ? 'at least ' : ''; // a large job lists only some tasks
+			a.groups = causes(o.tasks).map(({ text, where, tasks }) => ({ text, where, times: atLeast + count(tasks.length) }));
 			changed('runs');
 		}, () => {}); // the causes are optional
 	}
@@ -46,7 +47,7 @@ const endedRun = (r, action) => [
 function failedRun(r) {
 	const groups = causesOf(r);
 	return [endedRun(r, r.finished_at && retryButton(r)),
-		groups.slice(0, 2).map((g) => el('p.cause', r.count > 1 && `${count(g.tasks.length)} × `, el('span.mono', g.text), r.count > 1 && ` ${g.where}`)),
+		groups.slice(0, 2).map((g) => el('p.cause', r.count > 1 && `${g.times} × `, el('span.mono', g.text), r.count > 1 && ` ${g.where}`)),
 		groups.length > 2 && el('p.note', `and ${count(groups.length - 2)} more`)];
 }
 

@@ -3,7 +3,7 @@
 
 import { get, signOut, stream } from './api.js';
 import { sleep, throttle } from './dom.js';
-import { hasProblems, label, retries, runState } from './rules.js';
+import { failures, hasProblems, label, retries, runState } from './rules.js';
 
 export const members = new Map(); // by id
 export const running = new Map(); // the running tasks submitted here, by id
@@ -127,8 +127,8 @@ const readRuns = throttle(async () => {
 		if (!touched.every(jobOf)) lookedBack = false; // an older job may have been retried
 		if (!full || lookedBack) return;
 		lookedBack = true;
-		const failed = new Set((await get('v1/tasks?job=1&state=failed,lost&newest=1&limit=2000')).map((t) => t.run).reverse());
-		setRuns(list, await Promise.all([...failed].filter((id) => !list.some((r) => r.run === id)).slice(0, maxOlder).map((id) => get(`v1/runs/${id}?job=1`))));
+		const failed = await get(`v1/runs?state=failed,lost&limit=${list.filter(failures).length + maxOlder}`);
+		setRuns(list, failed.reverse());
 	} catch { /* link shows when the agent does not answer */ }
 }, 700);
 
