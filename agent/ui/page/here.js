@@ -29,7 +29,6 @@ async function vacate() {
 	if (!await ask(`Stop all tasks on ${now.info.name}`, text, 'Stop the tasks', true)) return;
 	try {
 		const answer = await call('PUT', 'v1/available', { available: false, now: true });
-		now.info.available = false;
 		say(`unavailable, stopping ${plural(answer.stopping ?? 0, 'task')}`);
 	} catch (e) {
 		ask('Can’t stop the tasks', e.message);

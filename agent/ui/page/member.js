@@ -6,7 +6,7 @@ import { bytes, count, lines, plural, seconds, stringify, took } from './format.
 import { fields, runLink, taskWord } from './parts.js';
 import { hostAddress, taskAddress } from './route.js';
 import { isWorker, loadText, takesTasks, withTasks } from './rules.js';
-import { members, now, running, runs, taskLabel } from './store.js';
+import { members, running, runs, taskLabel } from './store.js';
 import { openSubmit } from './submit.js';
 
 const reasons = {
@@ -25,6 +25,7 @@ function about(member, queued, uses) {
 	const f = m.facts ?? {};
 	const waiting = queued.filter((t) => t.worker_id === m.id);
 	const unbound = new Set(queued.filter((t) => !t.worker_id).map((t) => t.run));
+	const isOff = !m.available && !m.reason; // a host gives a reason only if nobody made it unavailable
 	const link = (t) => el('a.line', { href: taskAddress(t) }, taskLabel(t));
 	return [
 		el('h2.line', { id: 'member-title', tabIndex: -1 }, m.name),
@@ -43,7 +44,7 @@ function about(member, queued, uses) {
 			['Connection', m.closed && (m.relay ? `via ${m.relay}` : 'outgoing only')], ['Version', m.version], ['ID', m.id],
 		]), el('pre', stringify({ data: m.data, resources: m.resources, facts: f }, 2))),
 		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), closeButton(),
-			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(!now.info.available) }, now.info.available ? 'Make unavailable…' : 'Make available…'),
+			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(m, isOff) }, isOff ? 'Make available…' : 'Make unavailable…'),
 			takesTasks(m) && el('button.main', { key: 'run', onclick: () => openSubmit([m]) }, 'Run here…')),
 	];
 }
@@ -64,13 +65,11 @@ export async function openMember(id) {
 	}
 }
 
-async function setAvailable(available) {
-	const n = now.info.busy;
+async function setAvailable({ name, busy }, available) {
 	const text = available ? 'This host will get new tasks again.'
-		: `This host gets no new tasks until you make it available again, even after a restart. ${n ? `${plural(n, 'running task')} will continue.` : 'No tasks are running here.'}`;
+		: `This host gets no new tasks until you make it available again, even after a restart. ${busy ? `${plural(busy, 'running task')} will continue.` : 'No tasks are running here.'}`;
 	const state = available ? 'available' : 'unavailable';
-	if (!await ask(`Make ${now.info.name} ${state}`, text, `Make ${state}`)) return;
+	if (!await ask(`Make ${name} ${state}`, text, `Make ${state}`)) return;
 	await request('PUT', 'v1/available', { available });
-	now.info.available = available;
 	say(state);
 }
