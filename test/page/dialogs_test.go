@@ -26,3 +26,26 @@ func TestDialogsPreventAccidents(t *testing.T) {
 	p.sees("#now a", "sleeper")
 	p.counts("dialog", "", 0)
 }
+
+func TestCommandRunsOnlyOnTheWorkersShown(t *testing.T) {
+	c := startCluster(t)
+	c.run("available", "-on", "w2", "off")
+	p := c.open()
+	p.sees(".figures", "1 unavailable")
+	p.click("#submit", "")
+	p.write("#command", "true")
+	p.click("#to-all", "")
+	p.sees(".submit .main:enabled", "Run on 1 worker")
+
+	c.run("available", "-on", "w2", "on")
+	p.sees(".figures", "2 workers available")
+	p.click(".submit .main:enabled", "Run on 1 worker")
+	p.sees(".submit .bad", "the workers have changed")
+	p.sees(".submit .preview", "Will run on 2 workers: w1, w2.")
+	if list := c.run("tasks", "-json"); list != "[]" {
+		t.Errorf("the tasks are %s, want none", list)
+	}
+
+	p.click(".submit .main:enabled", "Run on 2 workers")
+	p.sees(".about", "2/2 done")
+}

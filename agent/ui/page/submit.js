@@ -30,8 +30,9 @@ export function openSubmit(hosts) {
 		el('div.buttons', closeButton(), run));
 	const d = dialog('submit', form);
 
-	// look shows which workers would get the command.
+	// look shows which workers would get the command, and reports whether it can run.
 	let asked = 0;
+	let shown; // the ids of those workers, unless any one will do
 	const look = async () => {
 		where.hidden = kind() !== 'where';
 		run.disabled = true;
@@ -44,11 +45,13 @@ export function openSubmit(hosts) {
 			const takes = answer.workers.filter((w) => w.takes);
 			const workers = plural(takes.length, 'worker');
 			const one = kind() === 'any';
+			shown = one || takes.map((w) => w.id).sort().join();
 			run.disabled = !ready || takes.length === 0;
 			run.textContent = `Run on ${one ? 'one worker' : workers}`;
 			fill(preview, takes.length > 0
 				? el('p', 'Will run on ', one ? takes.length > 1 && `one of ${workers}: ` : `${workers}: `, names(takes), '.')
 				: el('p.warn', lines(answer.error?.message) ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
+			return !run.disabled;
 		} catch (e) {
 			if (n === asked && e.status) fill(preview, el('p.bad', e.message));
 		}
@@ -58,9 +61,14 @@ export function openSubmit(hosts) {
 	line.addEventListener('keydown', (e) => { if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && !run.disabled) run.click(); });
 	form.addEventListener('submit', async (e) => {
 		e.preventDefault();
+		const job = { task: task(), target: target() };
+		const agreed = shown;
+		if (!await look()) return;
+		if (shown !== agreed) return fill(error, 'Nothing was started, because the workers have changed.');
+
 		run.disabled = true;
 		try {
-			const s = await call('POST', 'v1/tasks', { task: task(), target: target() });
+			const s = await call('POST', 'v1/tasks', job);
 			d.close();
 			go(runAddress(s.run));
 		} catch (err) {
