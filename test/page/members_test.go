@@ -35,7 +35,7 @@ func TestHostsShowGPUsInUse(t *testing.T) {
 
 	p := c.open()
 	p.must(p.b.Look(1280, 660, "light"))
-	p.sees(".members .data", "0/2 GPUs busy")
+	p.sees(".members .data", "gpu=2 (0 busy)")
 }
 
 func TestDialogOfAnotherHostNamesWhoHasItsGPUs(t *testing.T) {
@@ -44,7 +44,7 @@ func TestDialogOfAnotherHostNamesWhoHasItsGPUs(t *testing.T) {
 	c.start("w1", "-resource", "gpu=2", "-bind", "127.0.0.1:0", "-join", c.join)
 
 	p := c.open()
-	p.sees(".members .data", "0/2 GPUs busy")
+	p.sees(".members .data", "gpu=2 (0 busy)")
 	c.run("submit", "-detach", "-need", "gpu=1", "sleep", "600")
 
 	p.click(".members .row", "w1")
@@ -82,4 +82,16 @@ func TestLongHostNamesAreShownWhole(t *testing.T) {
 			t.Errorf("these names are cut off at %d pixels: %s", width, cut)
 		}
 	}
+}
+
+func TestHostsAreFoundByTheirGPUs(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-role", "master", "-bind", c.join, "-http", c.http)
+	c.start("w1", "-resource", "gpu=2", "-bind", "127.0.0.1:0", "-join", c.join)
+
+	p := c.open()
+	p.sees(".members .data", "busy")
+	p.write("#where", "gpu=2")
+	p.sees("#explanation", "1 host with “gpu=2”")
+	p.sees(".members .row", "w1")
 }

@@ -89,7 +89,7 @@ function memory(m) {
 // dataText lists a member's roles, data and resources.
 function dataText(m) {
 	const resources = Object.entries(m.resources ?? {}).filter(([name]) => name !== 'memory' && !name.startsWith('-'))
-		.map(([name, n]) => name === 'gpu' && m.busy_gpus >= 0 ? `${m.busy_gpus}/${n} GPUs busy` : `${name}=${n}`);
+		.map(([name, n]) => `${name}=${n}${name === 'gpu' && m.busy_gpus >= 0 ? ` (${m.busy_gpus} busy)` : ''}`);
 	return [m.roles.join(', '), json(m.data), ...resources].filter(Boolean).join(' · ');
 }
 
