@@ -70,3 +70,48 @@ func TestViewsOutlastDroppedRequests(t *testing.T) {
 	p.sees(".whole .about", "2/2 done")
 	p.sees(".whole .files", "left.txt")
 }
+
+func TestActionsSayThatTheAgentIsStopped(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-bind", c.join, "-http", c.http)
+	c.run("submit", "-detach", "-at", "+1h", "-name", "later", "true")
+	p := c.open()
+	p.expectErrors("net::ERR_", "status of 503")
+	p.click("#now a", "later")
+	p.sees(".one button", "Hold")
+	c.stop("m")
+
+	const message = "The agent didn’t answer"
+	t.Run("hold", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		defer p.press("\x1b")
+		p.click(".one button", "Hold")
+		p.sees(".ask", message)
+	})
+
+	p.click("nav a", "Pool")
+	t.Run("make unavailable", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		defer p.press("\x1b")
+		p.click(".members .name", "m")
+		p.click(".member button", "Make unavailable…")
+		p.click(".ask button", "Make unavailable")
+		p.sees(".ask", message)
+	})
+
+	t.Run("query", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		p.write("#where", "name == 'm'")
+		p.sees("#explanation", message)
+	})
+
+	t.Run("run", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		p.click("#submit", "")
+		p.write("#command", "true")
+		p.sees(".submit .preview", message)
+
+		c.start("m")
+		p.sees(".submit .main:enabled", "Run on one worker")
+	})
+}

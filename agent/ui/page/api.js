@@ -43,7 +43,8 @@ export async function request(method, path, body, signal, headers = {}) {
 	if (token) headers.Authorization = `Bearer ${token}`;
 	if (body !== undefined) headers['Content-Type'] = 'application/json';
 	const send = () => fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
-	const r = await send().catch((e) => (method === 'GET' && !signal?.aborted ? sleep(200).then(send) : Promise.reject(e)));
+	const r = await send().catch((e) => (method === 'GET' && !signal?.aborted ? sleep(200).then(send) : Promise.reject(e)))
+		.catch(() => Promise.reject(new Error('The agent didn’t answer. Check that it is running.')));
 	if (r.ok) return r;
 	const e = (await r.json().catch(() => null))?.error; // a body that isn't JSON isn't from an agent
 	throw Object.assign(new Error(lines(e?.message) ?? `HTTP status ${r.status}`), { status: r.status, code: e?.code });

@@ -70,6 +70,5 @@ async function setAvailable({ name, busy }, available) {
 		: `This host gets no new tasks until you make it available again, even after a restart. ${busy ? `${plural(busy, 'running task')} will continue.` : 'No tasks are running here.'}`;
 	const state = available ? 'available' : 'unavailable';
 	if (!await ask(`Make ${name} ${state}`, text, `Make ${state}`)) return;
-	await request('PUT', 'v1/available', { available });
-	say(state);
+	request('PUT', 'v1/available', { available }).then(() => say(state), (e) => ask(`Can’t make ${name} ${state}`, e.message));
 }

@@ -135,7 +135,7 @@ const query = debounce(async () => {
 		const n = answer.workers.filter((w) => w.takes).length;
 		explain(`${n} of ${plural(found.size, 'worker')} ${n === 1 ? 'matches' : 'match'}`);
 	} catch (e) {
-		if (e.status) explain(e.message, true);
+		explain(e.message, true);
 	}
 	draw();
 }, 120);

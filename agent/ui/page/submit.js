@@ -1,6 +1,6 @@
 // The dialog that runs a command. It shows beforehand which workers would get the command.
 
-import { call } from './api.js';
+import { call, mayPass } from './api.js';
 import { closeButton, debounce, dialog, el, fill } from './dom.js';
 import { lines, names, plural } from './format.js';
 import { go, runAddress } from './route.js';
@@ -53,7 +53,9 @@ export function openSubmit(hosts) {
 				: el('p.warn', lines(answer.error?.message) ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
 			return !run.disabled;
 		} catch (e) {
-			if (n === asked && e.status) fill(preview, el('p.bad', e.message));
+			if (n !== asked || !d.open) return;
+			fill(preview, el('p.bad', e.message));
+			if (mayPass(e)) setTimeout(() => n === asked && look(), 1000);
 		}
 	};
 	const soon = debounce(look, 150);
