@@ -80,3 +80,15 @@ func (c *cluster) startBar(args ...string) (await func(hasTimeLeft bool)) {
 		}
 	}
 }
+
+func TestHoldSaysThatRunningTasksContinue(t *testing.T) {
+	c := startCluster(t)
+	c.run("submit", "-detach", "-name", "sleeper", "sleep", "600")
+	p := c.open()
+	p.click("#now a", "sleeper")
+	p.sees(".one dd", "running")
+
+	p.click(".one button", "Hold")
+	p.sees(".one dd", "held (running tasks continue)")
+	p.sees("#said", "held (running tasks continue)")
+}

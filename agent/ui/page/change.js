@@ -10,15 +10,17 @@ export const changeButtons = (r) => [
 	el('button.act', { key: 'change', onclick: () => openChange(r) }, 'Change…'),
 ];
 
+const heldText = (r) => (r.running ? 'held (running tasks continue)' : 'held');
+
 // settings describes a job's hold, priority and limit, omitting defaults.
-export const settings = (r) => [r.held && 'held', r.priority && `priority ${r.priority}`, r.at_once && `at most ${r.at_once} at once`].filter(Boolean).join(', ');
+export const settings = (r) => [r.held && heldText(r), r.priority && `priority ${r.priority}`, r.at_once && `at most ${r.at_once} at once`].filter(Boolean).join(', ');
 
 async function send(r, change) {
 	await call('POST', `v1/tasks/${r.run}/change`, change);
 	noteChange();
 }
 
-const hold = (r, held) => send(r, { hold: held }).then(() => say(held ? 'held' : 'released'), (e) => ask('Can’t change the job', e.message));
+const hold = (r, held) => send(r, { hold: held }).then(() => say(held ? heldText(r) : 'released'), (e) => ask('Can’t change the job', e.message));
 
 function openChange(r) {
 	const priority = el('input', { id: 'priority', type: 'number', min: -32768, max: 32767, required: true, value: r.priority ?? 0 });
