@@ -70,3 +70,31 @@ func TestLargeFailureHidesNoOlderOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestForgottenJobOffersNoRetry(t *testing.T) {
+	c := startCluster(t)
+	p := c.open()
+	p.expectErrors("status of 404")
+	p.click("nav a", "Jobs")
+
+	for _, job := range []struct {
+		name    string
+		view    string
+		command []string
+	}{
+		{"successful task", ".one", []string{"true", ":::", "a"}},
+		{"failed list", ".whole", []string{"false", ":::", "a", "b"}},
+	} {
+		t.Run(job.name, func(t *testing.T) {
+			p := &tab{t: t, b: p.b}
+			id := c.run(append([]string{"map", "-detach", "-name", job.name}, job.command...)...)
+			p.click(".runs .row", job.name)
+			p.sees(job.view+" button", "again…")
+
+			c.run("forget", id)
+			p.lacks(".runs .row", job.name)
+			p.sees(job.view+" .about > p.bad", "")
+			p.lacks(job.view+" button", "again…")
+		})
+	}
+}

@@ -41,18 +41,20 @@ export class Detail {
 	// show shows a run, or all tasks if run is undefined. With a task it shows only that one. A task that
 	// was opened from the list of all tasks leaves that list as it is.
 	show({ run, task, host, open }) {
-		if (!this.known || run !== this.run && !(task && !this.run)) {
-			Object.assign(this, { run, known: new Map(), summary: null, single: undefined, filled: '', whyNot: undefined });
-			this.tasks.use(run);
-			this.made.clear();
-			this.all.scrollTop = 0;
-		}
+		if (!this.known || run !== this.run && !(task && !this.run)) this.reset(run);
 		if (host) this.tasks.onHost(host);
 		if (!task) this.back = run || open ? location.hash : '#/tasks';
 		else if (run === this.run || !this.back) this.back = runAddress(this.run);
 		this.only(task ?? this.single);
 		this.read();
 		this.draw();
+	}
+
+	reset(run) {
+		Object.assign(this, { run, known: new Map(), summary: null, single: undefined, filled: '', whyNot: undefined });
+		this.tasks.use(run);
+		this.made.clear();
+		this.all.scrollTop = 0;
 	}
 
 	// only shows a single task, or the whole job if task is undefined.
@@ -93,6 +95,8 @@ export class Detail {
 			if (run) this.useSummary(lists[0]);
 			else this.tasks.summary(null);
 		} catch (e) {
+			if (known !== this.known) return;
+			if (e.status === 404) this.reset(run); // the job was removed
 			this.error = e.code && e.message; // without a code, the agent is unreachable, which the page shows elsewhere
 			this.incomplete = mayPass(e);
 		}

@@ -163,7 +163,7 @@ function tick() {
 	changed('second');
 	ticks++;
 	if (ticks % 60 === 0) lookedBack = false;
-	if (ticks % 5 === 0 && (!runs || [...runs.values()].some((r) => !r.finished_at || hasProblems(r)))) readRuns();
+	if (ticks % 5 === 0) readRuns();
 }
 
 // readTasks reads the running tasks and the runs.

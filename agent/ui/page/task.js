@@ -81,6 +81,7 @@ export class TaskView {
 			}
 		} catch (e) {
 			if (id !== this.id) return;
+			if (e.status === 404) this.task = null; // the job was removed
 			if (e.code) this.error = e.message;
 			this.incomplete = mayPass(e);
 		}
