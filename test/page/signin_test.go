@@ -48,3 +48,18 @@ func TestTabsShareTheirSignIn(t *testing.T) {
 		p.sees("#locked #why", "code")
 	})
 }
+
+func TestSignedOutTabIsTitledSignIn(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-bind", c.join, "-http", c.http)
+	p := c.open()
+	p.expectErrors("status of 401")
+	p.sees("#node", "m")
+
+	p.text("sessionStorage.clear()")
+	p.reload()
+	p.sees("#locked", "Sign in")
+	if title := p.text("document.title"); title != "Sign in – scagent" {
+		t.Errorf("the title is %q, want Sign in", title)
+	}
+}

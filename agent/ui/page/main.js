@@ -26,7 +26,7 @@ async function show(place) {
 	const view = await views[name]?.();
 	for (const s of document.querySelectorAll('main > section')) s.hidden = s.id !== name;
 	for (const a of document.querySelectorAll('nav a')) a.ariaCurrent = a.dataset.view === name ? 'page' : null;
-	setTitle({ pool: 'Pool', tasks: 'Jobs', queue: 'Queue', events: 'Events' }[name] ?? 'Page not found');
+	setTitle({ pool: 'Pool', tasks: 'Jobs', queue: 'Queue', events: 'Events', locked: 'Sign in' }[name] ?? 'Page not found');
 	if (view && !made[name]) view.make(byId(name));
 	if (view) made[name] = view;
 	for (const other of Object.values(made)) if (other !== view) other.hide?.();
