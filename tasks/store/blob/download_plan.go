@@ -28,6 +28,8 @@ const (
 	bytesPerSearch = 2 << 20
 	minSearches    = 2
 	maxSearches    = 8
+	// Checking whether a candidate is a copy usually takes one small read, so many more are tried.
+	maxCopyChecks = 256
 
 	// A download uses bases only if they supply at least 1/minSavedShare of the blob.
 	minSavedShare = 32
@@ -110,7 +112,8 @@ func (d *download) describe(ctx context.Context, bases []*listing.Base) (_ *list
 
 	isTree := name == "" && d.Kin.OnAnyLink
 	isGuessCheap := isNamesake && (d.total < minSampledBytes || d.s.senders.isSlow(d.host))
-	needsSamples := !isTree && !isGuessCheap && d.total >= chunk.MinBytes
+	mayBeCopy := d.IsStaged && len(candidates) > 1 // without a hash, only samples reveal a copy of another file
+	needsSamples := !isTree && (!isGuessCheap || mayBeCopy) && d.total >= chunk.MinBytes
 	if needsSamples && d.outline == nil {
 		if err := d.askOutline(ctx); err != nil {
 			d.decline(fallback.BlobNotDescribed, err)
@@ -120,7 +123,7 @@ func (d *download) describe(ctx context.Context, bases []*listing.Base) (_ *list
 
 	if d.outline != nil && !isTree {
 		if isTree = mayBeTree && d.outline.IsTree; !isTree {
-			if earlier = mostSimilar(d.outline, candidates); earlier == nil {
+			if earlier = mostSimilar(d.outline, candidates); earlier == nil && !isGuessCheap {
 				d.decline(fallback.BlobLittleInCommon, nil)
 				return nil, nil
 			}
@@ -148,6 +151,12 @@ func (d *download) describe(ctx context.Context, bases []*listing.Base) (_ *list
 
 // mostSimilar returns the candidate that contains most samples of o, or nil if none has any.
 func mostSimilar(o *chunk.Outline, candidates []listing.Found) (best *listing.Found) {
+	for i := range min(maxCopyChecks, len(candidates)) {
+		if o.LooksLike(candidates[i].Data()) {
+			return &candidates[i]
+		}
+	}
+
 	most := 0
 	searches := min(max(o.Size/bytesPerSearch, minSearches), maxSearches)
 

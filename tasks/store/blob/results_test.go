@@ -134,3 +134,23 @@ func TestDifferencesShareOneConnection(t *testing.T) {
 		t.Errorf("three downloads have opened %d connections, want 1", got)
 	}
 }
+
+func TestResultThatReplacesAFileWithACopyOfAnotherIsNotDownloaded(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *meteredLink) {
+		s := openWithChunks(t, t.TempDir()+"/blobs")
+		k := Kin{OnAnyLink: true, Name: "b"}
+		var copied []byte
+		for copied = range slices.Chunk(noise(5<<20), 1<<20) {
+			k.Bases = append(k.Bases, Member{Hash: mustPut(t, s, copied), Name: string(rune('b' + len(k.Bases)))})
+		}
+
+		name, size, err := l.from.StageBytes(copied)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hash, err := s.receiveIn(t.Context(), Wishes{Kin: k}, &http.Client{Transport: l}, "http://host"+Path+name, size)
+		if err != nil || hash != sum(copied) || l.bytes > size/10 {
+			t.Errorf("Receive = %s, %v after %d bytes; want %s without a download", hash, err, l.bytes, sum(copied))
+		}
+	})
+}

@@ -87,6 +87,16 @@ func (o *Outline) Find(base *io.SectionReader) (found Found) {
 	return found
 }
 
+// LooksLike reports whether base has the content's size, and every sample at its exact position.
+func (o *Outline) LooksLike(base *io.SectionReader) bool {
+	var buf [sampleBytes]byte
+	isSame := base.Size() == o.Size
+	for i := 0; isSame && i < Samples; i++ {
+		isSame = o.isAt(i, base, o.offset(i), buf[:])
+	}
+	return isSame
+}
+
 // isAt reads len(buf) bytes of base from offset at, and reports whether they contain the given
 // sample.
 func (o *Outline) isAt(sample int, base io.ReaderAt, at int64, buf []byte) bool {
