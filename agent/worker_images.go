@@ -125,9 +125,9 @@ func (a *Agent) taskAccess() string {
 
 	switch {
 	case !slices.ContainsFunc(a.document.Kinds, isProgram):
-		return api.RunsNoPrograms
+		return "tasks can't run programs on this host"
 	case a.requiresImages() && lack != nil:
-		return api.RunsNoPrograms + ": its policy requires images, which don't work here (see: scagent doctor)"
+		return "tasks can't run programs on this host: its policy requires images, which don't work here (see: scagent doctor)"
 	case a.requiresImages():
 		return "tasks run programs only in images, so they can't read this host's files, but they share its kernel and network"
 	}

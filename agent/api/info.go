@@ -58,7 +58,7 @@ type Info struct {
 	UnavailableUntil time.Time `json:"unavailable_until,omitzero"`
 
 	// TaskAccess is a sentence about what tasks can read on this host, and how to confine them. It
-	// is empty if the agent isn't a worker, and begins with RunsNoPrograms if that applies.
+	// is empty if the agent isn't a worker.
 	TaskAccess string `json:"task_access,omitempty"`
 
 	// The caches of a worker: the directories that setups have prepared, and the unpacked images.
@@ -123,6 +123,3 @@ type Member struct {
 func (m Member) IsFinishedCommand() bool {
 	return m.Temporary && m.Status == "left" && !slices.Contains(m.Roles, "worker")
 }
-
-// RunsNoPrograms begins the Info.TaskAccess of a worker that runs only functions, or nothing.
-const RunsNoPrograms = "tasks can't run programs on this host"

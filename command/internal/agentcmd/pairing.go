@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -265,7 +266,9 @@ func awaitJoined(ctx context.Context, pool string, state func() (api.Info, []api
 	if hasMet {
 		text += fmt.Sprintf(" (%d members)", len(members))
 	}
-	if !strings.HasPrefix(info.TaskAccess, api.RunsNoPrograms) {
+
+	lacksImages := info.Policy.Images == policy.RequireImages && info.NoImages != ""
+	if slices.ContainsFunc(info.Kinds, tasks.Kind.RunsPrograms) && !lacksImages {
 		text += render.Prefixed(", whose hosts can now run tasks here as user ", printable.Text(strings.TrimPrefix(info.Policy.RunAs, "uid ")))
 	}
 

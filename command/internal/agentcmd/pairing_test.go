@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
 )
 
 const someCode = "k7mq-2xvd-5rtw"
@@ -46,6 +47,7 @@ func (a *guestAgent) JoinError() error { return membership.ErrOtherSecret }
 
 func (a *guestAgent) Info() (i api.Info) {
 	i.Cluster = "default"
+	i.Kinds = []tasks.Kind{tasks.Command}
 	i.Policy.RunAs = "dev"
 	return i
 }
@@ -157,5 +159,16 @@ func TestOpenFlagInsistsAndVariableYields(t *testing.T) {
 		if got := o.secretSource(getenv).Open; got != c.want {
 			t.Errorf("%s %s: got openness %d, want %d", c.env, c.args, got, c.want)
 		}
+	}
+}
+
+func TestHostWithoutProgramsDoesNotOfferToRunThem(t *testing.T) {
+	guest := &guestAgent{}
+	info := guest.Info()
+	info.Kinds = []tasks.Kind{tasks.JS}
+
+	got := awaitJoined(t.Context(), "desktop", func() (api.Info, []api.Member) { return info, guest.APIMembers() })
+	if want := "joined desktop's pool (2 members)"; got != want {
+		t.Errorf("the agent says %q, want %q", got, want)
 	}
 }

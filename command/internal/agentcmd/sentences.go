@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log"
+	"slices"
 	"strings"
 	"sync"
 
@@ -42,7 +43,7 @@ func (n *narrator) Write(e logs.Entry) error {
 		n.out.Error("%s", sentence(event, e.Fields))
 	case e.Level == logs.Warn:
 		n.out.Warn("%s", sentence(event, e.Fields))
-	case e.Message == "worker: attempt ended":
+	case pkg == "worker" && slices.ContainsFunc(e.Fields, isCommand): // an attempt has ended
 		n.ran.say(ranSentence(e.Fields))
 	case pkg == "hook":
 		n.out.Status("hook %s", sentence(event, e.Fields))
@@ -51,6 +52,8 @@ func (n *narrator) Write(e logs.Entry) error {
 	}
 	return nil
 }
+
+func isCommand(f logs.Field) bool { return f.Key == "command" }
 
 // sentence returns an event with its fields, which go before any hint. A field that holds a cause
 // follows a colon, and the others are put in parentheses.
