@@ -260,5 +260,5 @@ func (s *search) notFound(tried int, hosts []string) error {
 	}
 	return errors.New("found no host with an open invitation" +
 		"; hint: if the inviting host is on another network, or multicast is blocked, add -join HOST" +
-		`; hint: if the code has been used or has expired, get a new one with "scagent invite" on a host in the pool`)
+		`; hint: if the code is used or expired, get a new one with "scagent invite" on a host in the pool`)
 }

@@ -107,6 +107,10 @@ var fixedScenarios = map[string]scenario{
 	"retry knows the -out-dir of a followed submit": {
 		Verb: submit, Watcher: followed, Course: retried, Options: []string{"-out-dir results"}, ResultBytes: 300,
 	},
+	"-tag marks the saved output that -resume prints": {
+		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-project", "-k -joblog joblog -resume", "-tag"},
+		StdoutBytes: 2 * mib, InputBytes: 300, ResultBytes: 300, Disturbance: killedAgent, Moment: midway,
+	},
 	"attach prints in the stored order": {
 		Verb: mapList, Watcher: attached, Course: once, Options: []string{"-k"}, StdoutBytes: 2 * mib, ResultBytes: 300,
 		Disturbance: killedAgent, Moment: midway,

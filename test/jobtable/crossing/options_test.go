@@ -58,6 +58,7 @@ var options = slices.Concat(centralOptions, []option{
 	{flags: "-colsep , -header", only: ofList, topic: "inputs", effect: column("{y}", "x,y\na,\"b,c\"\nd,e\n", "b,c", "e")},
 	{flags: "-colsep , -no-quotes", only: ofList, topic: "inputs", effect: column("{2}", "a,\"b\nc,d\n", `"b`, "d")},
 	{flags: "-I []", only: ofMap},
+	{flags: "-tag", only: ofList},
 	{flags: "-block 700K", only: ofPipe, topic: "inputs", effect: func(j *job) { j.blockBytes = 700 * kib }},
 	{flags: "-N 700", only: ofPipe, topic: "inputs", effect: func(j *job) { j.blockLines = 700 }},
 	{flags: "-header", only: ofPipe, effect: func(j *job) { j.header = "the header\n" }},

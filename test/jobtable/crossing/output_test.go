@@ -128,8 +128,23 @@ func (a answer) streams() (stdout, stderr string) {
 		return decodeEvents(a.stdout)
 	case a.has("-json"):
 		return decodeResults(a.stdout)
+	case a.has("-tag"):
+		return withoutTags(a.stdout), withoutTags(a.stderr)
 	}
 	return a.stdout, a.stderr
+}
+
+// withoutTags removes the input before each line. A line that has none becomes unrecognizable.
+func withoutTags(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		tab := strings.LastIndexByte(line, '\t')
+		if tab < 0 {
+			b.WriteString("no tag: ")
+		}
+		b.WriteString(line[tab+1:])
+	}
+	return b.String()
 }
 
 func decodeResults(text string) (stdout, stderr string) {

@@ -19,12 +19,13 @@ type refusal struct {
 }
 
 var refusals = []refusal{
-	{word: "-detach", others: "-lb -joblog -json-stream", when: isMap, reason: "a detached map prints only an id"},
+	{word: "-detach", others: "-lb -tag -joblog -json-stream", when: isMap, reason: "a detached map prints only an id"},
 	{word: "-pipe", others: "-detach -key -limit -out-temp", reason: "blocks are not stored"},
 	{word: "-pipe", others: "-stdin", reason: "the block is the standard input"},
 	{word: "-py", others: "-pipe -stdin -checkpoint -dir", reason: "calls share a process, with its standard input and directory"},
 	{word: "-k", others: "-lb -json-stream", reason: "output is either in order or immediate"},
 	{word: "-fold", others: "-json -json-stream", reason: "output has one form"},
+	{word: "-tag", others: "-json -json-stream", reason: "output has one form"},
 	{word: "-attempts", others: "-hedge -out-temp", reason: "these may start a task twice"},
 	{word: "-dir", others: "-checkpoint -setup", reason: "these belong to the work directory"},
 	{word: "-own-home", others: "-host-home", reason: "a task has one home directory"},
