@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// masterContents implements master.Contents. The methods Hold, Release, Discard and Progress come
-// from the embedded Store, and those of retention.Versions from the cache.
+// masterContents implements master.Contents. The embedded Store provides Hold, Release, Discard
+// and Progress, and the cache implements retention.Versions.
 type masterContents struct {
 	*content.Store
 	projectVersions
