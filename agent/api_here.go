@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/worker"
 )
 
@@ -45,7 +46,7 @@ func hostTaskOf(l *worker.Listed, usages process.Usages) api.HostTask {
 		Waiting:   l.Waiting,
 	}
 
-	u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: l.Key.Task, N: l.Key.N}))
+	u, measured := usages.Of(workdir.Marks(&execution.Attempt{ID: l.Key.Task, N: l.Key.N}))
 	if !measured {
 		return t
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/runner/function"
 )
@@ -37,7 +38,7 @@ const (
 	documentPatience = 5 * time.Second
 )
 
-// argument is a function's encoded argument, as a tasks.Handler takes it.
+// argument is a function's encoded argument, as a function.Handler takes it.
 type argument struct {
 	value []byte
 	enc   tasks.Encoding
@@ -104,7 +105,7 @@ func (a *Agent) argumentOf(ctx context.Context, t *tasks.Task) (arg argument, er
 		f, _, err := a.OpenBlob(c.Blob)
 		return f, err
 	}
-	arg.value, arg.enc, err = function.Arguments(ctx, &tasks.Attempt{Task: t, Open: open})
+	arg.value, arg.enc, err = function.Arguments(ctx, &execution.Attempt{Task: t, Open: open})
 	return arg, err
 }
 

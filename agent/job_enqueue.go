@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -81,7 +82,7 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 	options.Key = o.Key
 	options.Start = &tasks.Start{At: o.At}
 
-	target, err := o.Target.OneWorker()
+	target, err := dispatch.OneWorker(o.Target)
 	if err != nil {
 		return r, nil, err
 	}

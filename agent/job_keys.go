@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // All functions share one namespace for job keys and schedule names. The submitter itself checks
@@ -66,7 +67,7 @@ func (a *Agent) checkReplaceable(old *api.RunOverview, name string, t *tasks.Tas
 		program = old.Schedule.Program
 	}
 
-	if program == "" || program == tasks.Line(a.cfg.Program) || callsFunction(old, t) {
+	if program == "" || program == phrase.Line(a.cfg.Program) || callsFunction(old, t) {
 		return nil
 	}
 	return fmt.Errorf("%w: the schedule %q already calls %s for the program %s, so %s was not scheduled; hint: choose another name, or cancel it with: scagent cancel %s",

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // jobSender uploads the files and the image of one submission or retry to the agent's store.
@@ -137,7 +138,7 @@ func (s *jobSender) itemOf(item *BatchItem, seq int) taskbuild.Item {
 	t := s.builder.Task
 	t.Argv = slices.Concat(t.Argv, item.Argv)
 	t.Args = slices.Concat(t.Args, item.Args)
-	t.InputText = tasks.Line(strings.Join(item.Argv, " "))
+	t.InputText = phrase.Line(strings.Join(item.Argv, " "))
 
 	// Origin records the item's arguments, so that a retry with a new command can append them
 	// again.

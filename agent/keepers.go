@@ -18,9 +18,9 @@ import (
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -148,7 +148,7 @@ func (a *Agent) Keep(ctx context.Context, r api.KeepRequest) error {
 	}
 
 	if err := a.keep(ctx, r); err != nil {
-		return &api.Error{Code: api.CodeCannotKeep, Message: tasks.Clean(err.Error()), Status: http.StatusConflict}
+		return &api.Error{Code: api.CodeCannotKeep, Message: phrase.Clean(err.Error()), Status: http.StatusConflict}
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
@@ -137,8 +138,8 @@ func changeOf(m *membership.Member) (e history.Event, ok bool) {
 }
 
 // workerOf converts a member to the master's view of a worker.
-func workerOf(m *membership.Member) tasks.Worker {
-	return tasks.Worker{
+func workerOf(m *membership.Member) dispatch.Worker {
+	return dispatch.Worker{
 		ID:           m.ID,
 		Boot:         m.Boot,
 		Name:         m.Name,

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/replicas"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/runner/function"
 )
 
@@ -100,7 +101,7 @@ func (a *Agent) claimKeyOfRetry(ctx context.Context, s *tasks.Submission) (relea
 
 	program := a.programAgent()
 	q := replicas.Question{Program: program.document.Program, Key: s.Options.Key, Line: s.Task.Line()}
-	if own, _ := tasks.On(program.name).OneWorker(); s.Target.Where == own.Where {
+	if own, _ := dispatch.OneWorker(tasks.On(program.name)); s.Target.Where == own.Where {
 		q.Where = own.Where
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Without keepers, a schedule of Every is a replicas.Record, which replicas exchange when they meet
@@ -38,7 +39,7 @@ func (a *Agent) openSchedules(context.Context) error {
 
 	a.schedules = replicas.OpenBook(replicas.BookConfig{
 		Path:      a.home.Path("schedules.json"),
-		Program:   tasks.Line(a.programAgent().cfg.Program),
+		Program:   phrase.Line(a.programAgent().cfg.Program),
 		Master:    a.master,
 		Now:       wallClock(&a.cfg),
 		Log:       a.logger,
@@ -325,7 +326,7 @@ func (j Jobs) RemoveSchedule(ctx context.Context, name string) error {
 // findSchedule returns this program's schedule with a key, at the keepers if there are any, and
 // otherwise on this host. The ID is zero if there is none.
 func (a *Agent) findSchedule(ctx context.Context, key string) (tasks.ID, error) {
-	q := replicas.Question{Key: key, ScheduleOf: new(tasks.Line(a.cfg.Program))}
+	q := replicas.Question{Key: key, ScheduleOf: new(phrase.Line(a.cfg.Program))}
 
 	var answer replicas.Answer
 	var err error

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A program stores its jobs itself while the keepers are unknown to it, or don't exist yet. If the
@@ -91,5 +92,5 @@ func (a *Agent) endTwin(ctx context.Context, owner *Agent, key string) bool {
 // hasMade reports whether a schedule with the given tasks.Start.Program comes from a call of Every
 // in this program.
 func (a *Agent) hasMade(program string) bool {
-	return program != "" && program == tasks.Line(a.cfg.Program)
+	return program != "" && program == phrase.Line(a.cfg.Program)
 }

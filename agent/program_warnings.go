@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/service"
 	"github.com/scagent/scagent/agent/internal/state"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // An embedded agent has no log by default. The warnings in this file then go to slog's default
@@ -172,6 +172,6 @@ func (a *Agent) warnOfWaitingJobs() {
 
 	if open > 0 {
 		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: %d %s in %s until this program restarts on this host (use keepers to run jobs while it is stopped)",
-			open, tasks.Plural(open, "job will wait", "jobs will wait"), place))
+			open, phrase.Plural(open, "job will wait", "jobs will wait"), place))
 	}
 }

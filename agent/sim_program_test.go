@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // simHost is the network of one start of an agent. It also runs the programs of its commands.
@@ -53,7 +54,7 @@ func (r *simRun) outputs(t *simTask) (files [][]byte) {
 }
 
 // RunProgram runs the setup, or the command "work INDEX" for the task of the plan with that index.
-func (h *simHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h *simHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	if a.Task.Shell == simSetupLine {
 		return h.setUp(ctx, spec)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -89,7 +90,7 @@ func (h slowHost) AfterStep() {
 }
 
 // RunProgram makes the file made. The program long then waits for the end of the test.
-func (h slowHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h slowHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	program := a.Task.Argv[0]
 
 	err := os.WriteFile(filepath.Join(spec.Dir, "made"), make([]byte, 2*tasks.MaxInlineBytes), 0o644)

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master"
 )
 
@@ -45,7 +46,7 @@ func list(q *queue, of func(*master.Master, tasks.ID, []tasks.State, int) []task
 	if q.running() != nil {
 		return nil
 	}
-	return of(q.master, id.OwnedBy(q.contents.Node), states, limit) // id may be from the keepers, if the previous page ended with their job
+	return of(q.master, taskid.OwnedBy(id, q.contents.Node), states, limit) // id may be from the keepers, if the previous page ended with their job
 }
 
 // Tasks lists up to limit tasks that were submitted to this agent, in order of submission. The list

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master"
 )
 
@@ -66,7 +67,7 @@ func (o filteredLists) list(of func(master.View, tasks.ID, []tasks.State, int) [
 	if o.q.running() != nil {
 		return nil
 	}
-	return of(o.q.master.View(o.filter), id.OwnedBy(o.q.contents.Node), states, limit)
+	return of(o.q.master.View(o.filter), taskid.OwnedBy(id, o.q.contents.Node), states, limit)
 }
 
 // SilentWorkers returns the names of unresponsive workers that may still be running these tasks or

@@ -28,6 +28,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const (
@@ -156,7 +157,7 @@ type pipeHost struct {
 }
 
 // RunProgram runs the command "STEP FILE".
-func (h *pipeHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h *pipeHost) RunProgram(ctx context.Context, _ *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	p := h.pool
 	file := spec.Argv[1]
 

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -27,7 +27,7 @@ func FuzzClean(f *testing.F) {
 		if again := printable.Text(c); again != c {
 			t.Errorf("clean(%q) = %q, and that cleaned %q", s, c, again)
 		}
-		if n := len([]rune(tasks.Shorten(s, 5))); n > 6 {
+		if n := len([]rune(phrase.Shorten(s, 5))); n > 6 {
 			t.Errorf("shorten(%q, 5) has %d letters", s, n)
 		}
 	})

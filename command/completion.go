@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -179,7 +179,7 @@ func options(m *manual, last string) []candidate {
 	list := []candidate{{word: dash + "help", about: "print the help of the command"}}
 	for _, g := range m.Flags.Groups {
 		for _, fl := range g.Flags {
-			list = append(list, candidate{word: dash + fl.Name, about: tasks.Shorten(optionOf(fl).Text, 80)})
+			list = append(list, candidate{word: dash + fl.Name, about: phrase.Shorten(optionOf(fl).Text, 80)})
 		}
 	}
 	return list
@@ -312,7 +312,7 @@ func (a *agentValues) runIDs(open bool, typed string) (list []candidate) {
 				word = id.String()
 			}
 
-			list = append(list, candidate{word: word, about: string(top.StateOf(&r)) + "  " + tasks.Shorten(cmp.Or(r.Name, r.Command), 60)})
+			list = append(list, candidate{word: word, about: string(top.StateOf(&r)) + "  " + phrase.Shorten(cmp.Or(r.Name, r.Command), 60)})
 		}
 	})
 	return list

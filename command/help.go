@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -213,7 +213,7 @@ func runHelp(e *cmdutil.Env, words []string) (int, error) {
 	if known := hintForWord(words[0]); known != "" {
 		hint = known
 	}
-	return 0, cmdutil.UsageError{Err: fmt.Errorf("no command or help topic matches %q; hint: %s", tasks.Shorten(words[0], 40), hint)}
+	return 0, cmdutil.UsageError{Err: fmt.Errorf("no command or help topic matches %q; hint: %s", phrase.Shorten(words[0], 40), hint)}
 }
 
 //go:embed topics/*.txt

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // unknownCommand returns the error message for a name that is not a command.
 func unknownCommand(name string) string {
-	short := tasks.Shorten(name, 40)
+	short := phrase.Shorten(name, 40)
 	if strings.HasPrefix(name, "-") {
 		return fmt.Sprintf("unknown flag %s; hint: put flags after the command, as in: scagent COMMAND -FLAG", printable.Text(short))
 	}

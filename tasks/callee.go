@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -35,7 +36,7 @@ func (t *Task) checkCallee() error {
 		return bad("a %s task needs task.callee, the file that defines its function", t.Kind)
 	case t.Kind == Python && t.Name == "":
 		return bad("a python task needs task.name, the name of its function")
-	case t.Name != Line(t.Name):
+	case t.Name != phrase.Line(t.Name):
 		return bad("task.name is %.80q, expected the name of a function", t.Name)
 	case t.Dir != "":
 		return bad("a %s task can't have dir, because it runs in the work directory of its process", t.Kind)
@@ -78,7 +79,7 @@ func (t *Task) calleeName() string {
 	case t.Callee == nil:
 		return t.Name
 	case t.Notes[taskmeta.Function] != "":
-		return Line(t.Notes[taskmeta.Function])
+		return phrase.Line(t.Notes[taskmeta.Function])
 	case t.Name == "":
 		return t.Callee.File
 	}

@@ -30,9 +30,3 @@ func TestCallRejectsWhatWarmProcessCannotDo(t *testing.T) {
 		}
 	}
 }
-
-func TestOneWorkerKeepsTrusted(t *testing.T) {
-	if got, err := (Target{Trusted: true}).OneWorker(); err != nil || !got.Trusted {
-		t.Errorf("OneWorker = %+v, %v, want a trusted target", got, err)
-	}
-}

@@ -109,7 +109,7 @@ type Cause struct {
 	StrayFile string `json:"stray_file,omitempty"`
 
 	// MissingProgram is a program in the shell command that the submitter has but the worker lacks.
-	// The command ran anyway, unless the worker declined the attempt (see Attempt.MayDecline).
+	// The command ran anyway, unless the worker declined the attempt.
 	MissingProgram string `json:"missing_program,omitempty"`
 	// Builds identifies the worker's builds of the programs that the task uses, as in "jq=HASH
 	// sort=HASH". Outcome.Text doesn't mention it.

@@ -1,10 +1,8 @@
 package tasks
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"time"
 	"unicode/utf8"
@@ -66,20 +64,6 @@ type SavedCheckpoint struct {
 	Problem string
 }
 
-// CheckpointSaver is for scagent's own use. A runner passes copies of an attempt's checkpoint to
-// it. Its methods must not be called concurrently.
-type CheckpointSaver interface {
-	// Save reads a copy of the checkpoint from r, as a tree of about size bytes. ran is the task's
-	// running time up to this copy. Save returns once the worker has stored the copy, which is then
-	// sent to the master. If r returns an error, nothing is kept.
-	//
-	// last says that the program has ended. Such a copy is sent only if the attempt doesn't
-	// succeed.
-	Save(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool) error
-	// Report tells the master why the checkpoint can't be saved.
-	Report(problem string)
-}
-
 // checkCheckpoint validates t.Checkpoint, and rejects fields that can't be combined with it.
 func (t *Task) checkCheckpoint() error {
 	c := t.Checkpoint
@@ -120,7 +104,3 @@ func CheckCheckpointPath(name string) error {
 	}
 	return CheckRemoteName(name)
 }
-
-// CheckpointPlace is for scagent's own use. It is the key in Origin.Places for the checkpoint's
-// files, and can't be the name of a real file.
-const CheckpointPlace = "/"

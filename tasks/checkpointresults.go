@@ -1,10 +1,10 @@
 package tasks
 
-import "slices"
+import (
+	"slices"
 
-// EarlierResultsMissingText is for scagent's own use. It is part of Cause.Omission if
-// CheckpointResults.LacksFiles is set. Some stored results have it only in their text.
-const EarlierResultsMissingText = "it has continued from a checkpoint that lacks files or output of earlier attempts; logs -attempt prints their output"
+	"github.com/scagent/scagent/tasks/syntax/filename"
+)
 
 // CheckpointResults is for scagent's own use. It holds the output files and the printed output that
 // a task's attempts had produced when a CheckpointCopy was saved. It must not be modified.
@@ -25,23 +25,13 @@ type CheckpointResults struct {
 
 	// LayerFiles lists the files, but not the directories, that each of Layers provides. It is
 	// missing in some stored copies.
-	LayerFiles []FileNames `codec:",omitempty"`
+	LayerFiles []filename.List `codec:",omitempty"`
 	// Lost lists the output files that belong to the checkpoint but are in no layer. The task fails
 	// unless it creates them again.
-	Lost FileNames `codec:",omitempty"`
+	Lost filename.List `codec:",omitempty"`
 	// Outdated lists the files that were created with a different command, variables or inputs.
-	Outdated FileNames `codec:",omitempty"`
+	Outdated filename.List `codec:",omitempty"`
 }
-
-// FileNames is for scagent's own use. It is a list of output files, which is cut off if it gets too
-// long. It must not be modified.
-type FileNames struct {
-	Names []string // sorted
-	More  bool     // there are more files, whose names were cut off or never recorded
-}
-
-// IsEmpty reports whether there are no files, either listed or unlisted.
-func (f FileNames) IsEmpty() bool { return len(f.Names) == 0 && !f.More }
 
 // SavedOutput is for scagent's own use. It holds a task's standard output and standard error up to
 // a CheckpointCopy.

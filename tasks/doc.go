@@ -60,14 +60,12 @@
 //
 // # The rest of the package
 //
-// Most other names are shared by scagent's own packages. They stay compatible, but programs rarely
-// need them, and their comments often begin by saying so. They use these terms:
+// Most other names are the fields of a Task, its Options and its Result. They use these terms:
 //
-//   - The master is the agent that stores a job and assigns its tasks. It is usually the one that
-//     submitted the job.
-//   - A runner is the code on a worker that executes one kind of task. It gets an [Attempt], which
-//     occupies the worker's slots until the runner returns an [Outcome]. The Outcome of the final
-//     attempt becomes the task's Result.
+//   - The master is the agent that stores a job and assigns its tasks. It is
+//     usually the one that submitted the job.
+//   - A runner is the code on a worker that executes one kind of task. It
+//     returns an Outcome, and that of the final attempt becomes the task's Result.
 //   - A blob is a file in an agent's store, named by its hash. A tree is a blob that packs many
 //     files, like an archive.
 //
@@ -79,6 +77,7 @@
 //	tasks/schedule  the choice of a worker, without I/O
 //	tasks/master    submissions, attempts, retries, results
 //	tasks/worker    slots, attempts, output
+//	tasks/execution what a worker and a runner tell each other
 //	tasks/runner    one package for each kind of task
 //	tasks/exec      what runners share: processes, work directories, accounts
 //	tasks/store     journals, large contents, trees of files, streams

@@ -1,5 +1,7 @@
 package tasks
 
+import "github.com/scagent/scagent/tasks/syntax/phrase"
+
 // Environment summarizes a task's image and setup for display. Each field is a single line, and may
 // be empty.
 type Environment struct {
@@ -17,10 +19,10 @@ func (t *Task) Environment() *Environment {
 	e := &Environment{}
 	if t.Image != nil {
 		e.Image = t.Image.Name
-		e.Digest = Line(t.Image.Digest)
+		e.Digest = phrase.Line(t.Image.Digest)
 	}
 	if t.Setup != nil {
-		e.Setup = Line(t.Setup.Line)
+		e.Setup = phrase.Line(t.Setup.Line)
 	}
 	return e
 }

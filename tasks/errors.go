@@ -234,19 +234,3 @@ var faultNames = []string{"unknown", "task", "worker", "start", "stopped", "fina
 
 // String returns the fault as a word, such as "worker".
 func (f Fault) String() string { return nameOf(faultNames, uint8(f)) }
-
-// Blame is for scagent's own use. It returns the Fault for a failure with code c. begun says
-// whether any of the task had run. For a program that was killed by a signal or timed out, it
-// returns FaultUnknown, because the machine may have been out of memory or slow.
-func Blame(c Code, begun bool) Fault {
-	switch c {
-	case Exit, Failed, Panic, BadInput:
-		return FaultTask
-	case NotFound, NotExecutable, Refused, NoFunction, Internal, Busy, SetupFailed:
-		if begun {
-			return FaultWorker
-		}
-		return FaultStart
-	}
-	return FaultUnknown
-}

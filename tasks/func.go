@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+
+	"github.com/scagent/scagent/tasks/internal/gocall"
 )
 
 // Size limits for a function's encoded argument, and for its encoded result.
@@ -15,17 +17,14 @@ const (
 	MaxLargeValueBytes = 1 << 30
 )
 
-// Handler is for scagent's own use; NewFunc creates one for a Go function. It is the untyped form
-// in which a worker runs a function. enc is the encoding of both args and the returned value.
-type Handler func(ctx context.Context, a *Attempt, args []byte, enc Encoding) (value []byte, err error)
-
 // Registered is a named function that Agent.Handle accepts. Every Func implements it, whatever its
 // argument and result types.
 type Registered interface {
 	// FuncName returns the name by which other nodes call the function.
 	FuncName() string
-	// Handler returns the code that runs the function, or nil if there is none.
-	Handler() Handler
+	// Handler returns the untyped form in which a worker runs the function, or nil if there is none.
+	// enc is the encoding of both args and the returned value.
+	Handler() func(ctx context.Context, args []byte, enc Encoding) (value []byte, err error)
 }
 
 // Func is a Go function that can be called on other nodes. Create one with NewFunc, and run it with
@@ -92,22 +91,19 @@ func (f Func[In, Out]) Result(r *Result) (Out, error) {
 	return out, nil
 }
 
-// Handler is for scagent's own use, and implements Registered. It returns a Handler that decodes
+// Handler is for scagent's own use, and implements Registered. It returns code that decodes
 // the argument, runs the function and encodes the result. It returns nil if NewFunc was given a nil
 // function.
-func (f Func[In, Out]) Handler() Handler {
+func (f Func[In, Out]) Handler() func(ctx context.Context, args []byte, enc Encoding) (value []byte, err error) {
 	if f.fn == nil {
 		return nil
 	}
-	return func(ctx context.Context, a *Attempt, args []byte, enc Encoding) ([]byte, error) {
+	return func(ctx context.Context, args []byte, enc Encoding) ([]byte, error) {
 		var in In
 		if err := decodeArgs(args, enc, &in); err != nil {
-			return nil, &BadArgsError{Err: fmt.Errorf("arguments of %s: %w", f.name, err)}
+			return nil, &gocall.BadArgsError{Err: fmt.Errorf("arguments of %s: %w", f.name, err)}
 		}
 
-		if a != nil {
-			ctx = withInfo(ctx, a)
-		}
 		out, err := f.fn(ctx, in)
 		if err != nil {
 			return nil, err
@@ -119,17 +115,6 @@ func (f Func[In, Out]) Handler() Handler {
 		return Pack(out)
 	}
 }
-
-// BadArgsError is for scagent's own use. A Handler returns it if the arguments can't be decoded
-// into the function's argument type, so that the function didn't run. The caller gets a RunError
-// with the code BadInput.
-type BadArgsError struct{ Err error }
-
-// Error returns the message of e.Err.
-func (e *BadArgsError) Error() string { return e.Err.Error() }
-
-// Unwrap returns e.Err.
-func (e *BadArgsError) Unwrap() error { return e.Err }
 
 // decodeArgs decodes msgpack, or a JSON list of arguments, into in. The list has at most one
 // argument. An empty list leaves *in unchanged.

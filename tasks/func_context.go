@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+
+	"github.com/scagent/scagent/tasks/internal/gocall"
 )
 
 // Info describes the call that a function is serving. Get it with FromContext.
@@ -24,49 +26,11 @@ type Info struct {
 	LastAttempt bool
 }
 
-type infoKey struct{}
-
-func withInfo(ctx context.Context, a *Attempt) context.Context {
-	i := Info{
-		Task:     a.ID,
-		Run:      a.Run,
-		Attempt:  a.N,
-		Node:     a.Node,
-		Caller:   a.Caller,
-		CallerID: a.CallerID,
-		Logger:   a.Logger,
-
-		LastAttempt: a.IsLast,
-	}
-	if a.Task != nil {
-		i.Function = a.Task.Name
-		if len(a.Task.Metadata) > 0 && Metadata(ctx) == nil { // otherwise it was added for a middleware, which may have changed it
-			ctx = WithMetadata(ctx, a.Task.Metadata)
-		}
-	}
-
-	return &infoContext{ctx, i}
-}
-
-// infoContext is a context that carries an Info. It needs one allocation, where context.WithValue
-// would need two.
-type infoContext struct {
-	context.Context
-	info Info
-}
-
-func (c *infoContext) Value(key any) any {
-	if key == (infoKey{}) {
-		return c.info
-	}
-	return c.Context.Value(key)
-}
-
 // FromContext returns the Info for the context that a worker has passed to a function. For any
 // other context, as in a unit test of the function, it returns an Info that is zero except for
 // Logger, which is slog's default logger.
 func FromContext(ctx context.Context) Info {
-	i, ok := ctx.Value(infoKey{}).(Info)
+	i, ok := ctx.Value(gocall.InfoKey{}).(Info)
 	if i.Logger == nil {
 		i.Logger = slog.Default()
 	}
@@ -90,7 +54,7 @@ func IsFinalFailure(ctx context.Context, err error) bool {
 		return false
 	}
 
-	i, _ := ctx.Value(infoKey{}).(Info)
+	i, _ := ctx.Value(gocall.InfoKey{}).(Info)
 	return i.LastAttempt || FailureOf(err).Fault == FaultFinal
 }
 
@@ -130,14 +94,3 @@ func Metadata(ctx context.Context) map[string]string {
 // It must call next at most once, with ctx or a context derived from it. The error that it returns
 // is the one that the caller gets. Use FromContext and Metadata to learn about the call.
 type Middleware func(ctx context.Context, next func(context.Context) error) error
-
-// Around is for scagent's own use. It returns a Handler that runs h inside the middleware.
-func (m Middleware) Around(h Handler) Handler {
-	return func(ctx context.Context, a *Attempt, args []byte, enc Encoding) (value []byte, err error) {
-		err = m(withInfo(ctx, a), func(ctx context.Context) (err error) {
-			value, err = h(ctx, a, args, enc)
-			return err
-		})
-		return value, err
-	}
-}

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/scagent/scagent/tasks/internal/gocall"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // noRetry is the error type that NoRetry returns.
@@ -80,7 +83,7 @@ func Coded(code string, err error, details any) error {
 		b = nil
 	}
 
-	return &CodedError{Code: Cut(code, maxDetailsBytes), Details: b, Err: err}
+	return &CodedError{Code: phrase.Cut(code, maxDetailsBytes), Details: b, Err: err}
 }
 
 // failure carries the extra information from Coded and RetryAfter to the master. It is sent as JSON
@@ -95,7 +98,7 @@ type failure struct {
 // which must not be nil.
 func FailureOf(err error) Outcome {
 	out := Outcome{Code: Failed, Text: err.Error()}
-	if errors.As(err, new(*BadArgsError)) {
+	if errors.As(err, new(*gocall.BadArgsError)) {
 		out.Code = BadInput
 	}
 	if IsNoRetry(err) || out.Code == BadInput {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -166,31 +165,4 @@ func (f Func[In, Out]) Argument(ctx context.Context, q Queue, id ID) (in In, err
 		return in, fmt.Errorf("argument of %s: %w", f.name, err)
 	}
 	return in, nil
-}
-
-// OneWorker is for scagent's own use. It converts t to a target for any one of the workers that t
-// allows, including workers that haven't joined the pool yet. The error wraps ErrBadTarget if t is
-// invalid, or uses name patterns or Force.
-func (t Target) OneWorker() (Target, error) {
-	if err := t.Validate(); err != nil {
-		return t, err
-	}
-	if slices.ContainsFunc(t.On, IsNamePattern) || t.Force {
-		return t, fmt.Errorf("%w: a job can't use name patterns or Force; hint: use Where", ErrBadTarget)
-	}
-
-	if len(t.On) > 0 {
-		names, _ := json.Marshal(t.On) // cannot fail for strings
-		t.Where = "name in " + string(names)
-	}
-	return Target{
-		Where:   t.Where,
-		N:       1,
-		Prefer:  t.Prefer,
-		Except:  t.Except,
-		Trusted: t.Trusted,
-
-		SecretsToAnyHost: t.SecretsToAnyHost,
-		Named:            t.GivenNames(),
-	}, nil
 }

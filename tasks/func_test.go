@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	. "github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/gocall"
 )
 
 type shape struct {
@@ -27,7 +28,7 @@ func TestFunctionAcceptsMsgpackAndJSON(t *testing.T) {
 	if err != nil || task.Kind != Function || task.Name != "grow" {
 		t.Fatalf("Task = %+v, %v", task, err)
 	}
-	b, err := grow.Handler()(t.Context(), nil, task.Packed, Msgpack)
+	b, err := grow.Handler()(t.Context(), task.Packed, Msgpack)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,14 +36,14 @@ func TestFunctionAcceptsMsgpackAndJSON(t *testing.T) {
 	if err != nil || out.Name != "a!" || out.Size["w"] != 1<<40 {
 		t.Errorf("msgpack: %+v, %v", out, err)
 	}
-	b, err = grow.Handler()(t.Context(), nil, []byte(`[{"Name":"b"}]`), JSON)
+	b, err = grow.Handler()(t.Context(), []byte(`[{"Name":"b"}]`), JSON)
 	if err != nil || !json.Valid(b) || !strings.Contains(string(b), `"b!"`) {
 		t.Errorf("JSON: %s, %v", b, err)
 	}
 	for _, bad := range []string{`[1]`, `[{},{}]`, `{`, `[{"Name":3}]`} {
-		var ba *BadArgsError
-		if _, err := grow.Handler()(t.Context(), nil, []byte(bad), JSON); !errors.As(err, &ba) {
-			t.Errorf("arguments %s: %v, want BadArgsError", bad, err)
+		var ba *gocall.BadArgsError
+		if _, err := grow.Handler()(t.Context(), []byte(bad), JSON); !errors.As(err, &ba) {
+			t.Errorf("arguments %s: %v, want gocall.BadArgsError", bad, err)
 		}
 	}
 }

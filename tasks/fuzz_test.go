@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	. "github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/gocall"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 
@@ -111,7 +112,7 @@ func FuzzValue(f *testing.F) {
 // passArgs returns the error of a function that takes an In and does nothing, for the given arguments.
 func passArgs[In any](args []byte, enc Encoding) error {
 	f := NewFunc("f", func(context.Context, In) (int, error) { return 0, nil })
-	_, err := f.Handler()(context.Background(), nil, args, enc)
+	_, err := f.Handler()(context.Background(), args, enc)
 	return err
 }
 
@@ -142,8 +143,8 @@ func checkValue(t *testing.T, b []byte, enc Encoding) {
 		t.Errorf("the JSON of %x is %s", b, j)
 	}
 	h := NewFunc("f", func(_ context.Context, in []string) ([]string, error) { return in, nil }).Handler()
-	value, err := h(t.Context(), nil, b, enc)
-	var bad *BadArgsError
+	value, err := h(t.Context(), b, enc)
+	var bad *gocall.BadArgsError
 	if err != nil && !errors.As(err, &bad) {
 		t.Errorf("a function that cannot fail failed: %v", err)
 	}

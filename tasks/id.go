@@ -2,13 +2,11 @@ package tasks
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/base32"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -28,8 +26,6 @@ const (
 	ownerChars = 8 // how many characters at the start of an ID's text identify the node
 	ownerBytes = 5
 	shortChars = 8 // the length of ID.Short
-
-	maxTail = 1<<40 - 1 // the highest value of an ID's last five bytes
 )
 
 var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
@@ -66,15 +62,6 @@ func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
 // time.
 func (id ID) CompareAge(other ID) int { return bytes.Compare(id[ownerBytes:], other[ownerBytes:]) }
 
-// OwnedBy is for scagent's own use. It returns id with its node prefix replaced by that of the
-// given node ID, which keeps its time. The zero ID is returned unchanged.
-func (id ID) OwnedBy(node string) ID {
-	if !id.IsZero() && len(node) >= ownerChars {
-		idEncoding.Decode(id[:ownerBytes], []byte(node[:ownerChars])) // can't fail, because node IDs are valid base32
-	}
-	return id
-}
-
 // ParseID parses the 26 characters that ID.String returns, in upper or lower case. The error wraps
 // ErrBadID.
 func ParseID(s string) (ID, error) {
@@ -103,87 +90,6 @@ func (id *ID) UnmarshalText(b []byte) error {
 		*id = v
 	}
 	return err
-}
-
-// Follow is for scagent's own use. It returns the ID that IDs.Next usually returns after id.
-func (id ID) Follow() ID { return id.Plus(1) }
-
-// Plus is for scagent's own use. It returns the n-th ID after id, in a range that IDs.Take has
-// reserved.
-func (id ID) Plus(n int) ID {
-	tail := binary.BigEndian.Uint64(id[8:])
-	binary.BigEndian.PutUint64(id[8:], tail&^maxTail|(tail+uint64(n))&maxTail)
-	return id
-}
-
-// IDs is for scagent's own use. It generates the IDs of one node. Each ID is larger than the
-// previous one, so IDs sort by time of submission. It is safe for concurrent use.
-type IDs struct {
-	owner uint64 // the node prefix, 40 bits; constant
-
-	mu   sync.Mutex
-	last uint64 // the time of the last ID, in Unix milliseconds
-	tail uint64 // 40 bits: random at each new millisecond, then counted up
-}
-
-// NewIDs is for scagent's own use. It returns an ID generator for the node with the given ID. It
-// returns an error unless that begins with eight characters of base32.
-func NewIDs(node string) (*IDs, error) {
-	if len(node) < ownerChars {
-		return nil, fmt.Errorf("invalid node ID %q: expected at least %d characters of base32", node, ownerChars)
-	}
-
-	var owner [8]byte
-	if _, err := idEncoding.Decode(owner[len(owner)-ownerBytes:], []byte(node[:ownerChars])); err != nil {
-		return nil, fmt.Errorf("node ID %q: %w", node, err)
-	}
-	return &IDs{owner: binary.BigEndian.Uint64(owner[:])}, nil
-}
-
-// Past makes all further IDs larger than id. A node calls it with the last ID from before a
-// restart, because its clock may have been set back since.
-func (s *IDs) Past(id ID) {
-	ms := uint64(id.Time().UnixMilli())
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if ms >= s.last {
-		s.last = ms + 1
-		s.tail = 0
-	}
-}
-
-// Next returns a new ID.
-func (s *IDs) Next() ID { return s.Take(1) }
-
-// Take reserves n consecutive IDs, and returns the first. Use ID.Plus to get the others.
-func (s *IDs) Take(n int) ID { return s.TakeAt(n, time.Now()) }
-
-// TakeAt is like Take, but uses the given time instead of reading the clock.
-func (s *IDs) TakeAt(n int, at time.Time) ID {
-	now := uint64(at.UnixMilli())
-
-	s.mu.Lock()
-	if now > s.last {
-		var r [8]byte
-		rand.Read(r[:]) // never fails, see crypto/rand
-		s.last = now
-		s.tail = binary.BigEndian.Uint64(r[:]) >> 26 // 38 bits, which leaves room to count up
-	} else {
-		s.tail++
-		if s.tail+uint64(n-1) > maxTail { // borrow the next millisecond
-			s.last++
-			s.tail = 0
-		}
-	}
-	ms, tail := s.last, s.tail
-	s.tail += uint64(n - 1)
-	s.mu.Unlock()
-
-	var id ID
-	binary.BigEndian.PutUint64(id[:8], s.owner<<24|ms>>24)
-	binary.BigEndian.PutUint64(id[8:], ms<<40|tail)
-	return id
 }
 
 // MinEnding is the minimum length of an abbreviated ID; see Ending.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // MaxLayers is the maximum number of layers in an ImageVariant.
@@ -11,17 +13,6 @@ const MaxLayers = 128
 
 // MaxSnapshotLayers replaces MaxLayers for an ImageVariant with Snapshot set.
 const MaxSnapshotLayers = 4096
-
-// NotInImageText is for scagent's own use. In the text of an outcome with the code NotFound, it
-// separates the program's name from the image's name.
-const NotInImageText = ": no such program in the image "
-
-// WholeSnapshotStep is for scagent's own use. It begins the status text of a worker that must
-// download a whole snapshot because it lacks FUSE. The sizes follow it.
-const WholeSnapshotStep = "has no FUSE, so it receives all files of the image mine that it lacks: "
-
-// EntrypointAdvice is for scagent's own use. It is the hint that goes with Cause.WithoutEntrypoint.
-const EntrypointAdvice = "if it needs the image's ENTRYPOINT or WORKDIR, add -entrypoint"
 
 // Image is the container image in which a task runs. The submitter downloads the image and sends
 // its layers to the workers as blobs, so workers need no access to a registry. Programs usually set
@@ -72,7 +63,11 @@ func (i *Image) IsSnapshot() bool {
 // CheckNeed is part of Submission.Validate. It returns an error that wraps ErrBadTask if t can't
 // use the resources in need, a value of Options.Need. A task in an image can't use a GPU.
 func (t *Task) CheckNeed(need string) error {
-	if t.Image != nil && NeedsOf(need, 1)[GPU] > 0 {
+	if t.Image == nil {
+		return nil
+	}
+
+	if needs, _ := ParseResources(need); needs[GPU] > 0 { // Options.Validate reports an invalid list
 		return bad("a task in an image can't use a GPU; hint: run it without the image, or without needing gpu")
 	}
 	return nil
@@ -84,7 +79,7 @@ func (i *Image) validate() error {
 		return nil
 	}
 
-	if i.Name == "" || i.Name != Line(i.Name) {
+	if i.Name == "" || i.Name != phrase.Line(i.Name) {
 		return fmt.Errorf("the image name is %.80q, expected one line of at most %d bytes", i.Name, MaxLineBytes)
 	}
 	if len(i.Variants) == 0 {

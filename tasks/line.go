@@ -1,18 +1,16 @@
 package tasks
 
 import (
-	"fmt"
 	"path"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MaxLineBytes is the maximum length of one-line texts, such as Options.Name and the results of
-// Line and Task.Line.
-const MaxLineBytes = 200
+// MaxLineBytes is the maximum length of one-line texts, such as Options.Name and the result of
+// Task.Line: 200 bytes.
+const MaxLineBytes = phrase.MaxLineBytes
 
 // Line describes t in one line, for display. That is its command as it would be typed in a shell,
 // after the repository's name for a Git task. For a function, it is the name, or the source code if
@@ -31,7 +29,7 @@ func (t *Task) TypedLine() string {
 	for i, a := range t.Args {
 		words[i] = string(a)
 	}
-	return Line(line + " " + joinWords(words, quoteTyped))
+	return phrase.Line(line + " " + joinWords(words, quoteTyped))
 }
 
 // replacementString matches the placeholders of `scagent map` that need no quotes in a shell, such
@@ -52,11 +50,11 @@ func (t *Task) line(quote func(string) string) string {
 	case Command:
 		return t.commandLine(quote)
 	case Git:
-		return Line(QuoteWord(repository(t.URL)) + ": " + t.commandLine(quote))
+		return phrase.Line(QuoteWord(repository(t.URL)) + ": " + t.commandLine(quote))
 	case JS:
-		return Line(t.Source)
+		return phrase.Line(t.Source)
 	case Python, Node:
-		return Line(t.calleeName())
+		return phrase.Line(t.calleeName())
 	case File:
 		words := []string{t.Name}
 		for _, a := range t.Args {
@@ -65,15 +63,15 @@ func (t *Task) line(quote func(string) string) string {
 		}
 		return joinWords(words, quote)
 	}
-	return Line(t.Name)
+	return phrase.Line(t.Name)
 }
 
 func (t *Task) commandLine(quote func(string) string) string {
 	if t.Shell != "" {
-		return Line(t.Shell)
+		return phrase.Line(t.Shell)
 	}
 	if len(t.Argv) == 0 && t.Image != nil {
-		return Line(t.Image.Name)
+		return phrase.Line(t.Image.Name)
 	}
 	return joinWords(t.Argv, quote)
 }
@@ -114,7 +112,7 @@ func joinWords(words []string, quote func(string) string) string {
 		b.WriteString(quoted)
 		b.WriteByte(' ')
 	}
-	return Line(b.String())
+	return phrase.Line(b.String())
 }
 
 // QuoteWord quotes s, if necessary, so that sh reads it as one literal word.
@@ -128,81 +126,4 @@ func QuoteWord(s string) string {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
-// Line is a helper for scagent's own messages. It returns s as one line of UTF-8, shortened with an
-// ellipsis to at most MaxLineBytes. Each run of spaces and unprintable characters becomes a single
-// space.
-func Line(s string) string {
-	plain := len(s) <= MaxLineBytes
-	for i := 0; plain && i < len(s); i++ {
-		visible := s[i] > ' ' && s[i] < 0x7f
-		singleSpace := s[i] == ' ' && i > 0 && s[i-1] != ' '
-		plain = visible || singleSpace
-	}
-	if plain { // the usual case
-		return strings.TrimSuffix(s, " ")
-	}
-
-	blank := func(r rune) bool { return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) }
-	s = strings.TrimRightFunc(s, blank)
-	begin := s[:min(len(s), 4*MaxLineBytes)] // s may be a whole script
-	line := strings.Join(strings.FieldsFunc(begin, blank), " ")
-
-	if len(line) <= MaxLineBytes && len(begin) == len(s) {
-		return line
-	}
-	const more = "…"
-	return strings.TrimSuffix(Cut(line, MaxLineBytes-len(more)), " ") + more
-}
-
-// OneLine is a helper for scagent's own messages. It returns s as one line without control
-// characters. If s is longer than most bytes, an ellipsis replaces the rest.
-func OneLine(s string, most int) string {
-	if len(s) > most {
-		s = Cut(s, most) + "…"
-	}
-	return Clean(strings.TrimSpace(s))
-}
-
-// Clean is a helper for scagent's own messages. It returns s as one line of valid UTF-8, with a
-// space in place of each control character, so that it is safe to print on a terminal.
-func Clean(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(s, "\uFFFD"))
-}
-
-// Shorten is a helper for scagent's own messages. It returns the first n characters of s, followed
-// by an ellipsis if s is longer.
-func Shorten(s string, n int) string {
-	if first := fmt.Sprintf("%.*s", n, s); first != s {
-		return first + "…"
-	}
-	return s
-}
-
-// Plural is a helper for scagent's own messages. It returns one if n is 1, and many otherwise.
-func Plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
-}
-
-// Cut is a helper for scagent's own messages. It shortens s to at most the given number of bytes,
-// without splitting a UTF-8 character.
-func Cut(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-
-	end := most
-	for end > max(0, most-utf8.UTFMax) && !utf8.RuneStart(s[end]) {
-		end--
-	}
-	return s[:end]
 }

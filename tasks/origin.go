@@ -24,7 +24,7 @@ type Origin struct {
 	// command without placeholders gets the input as its last argument.
 	Separate bool `json:"separate,omitempty"`
 	// Places maps paths in the work directory to the paths that those files get on the submitter's
-	// host. The key "" applies to all other files, and the key CheckpointPlace to the checkpoint. A
+	// host. The key "" applies to all other files, and the key "/" to the checkpoint. A
 	// file without an entry keeps its path.
 	Places map[string]string `json:"places,omitempty"`
 	// On is the name or ID of the only worker that may run this task of a batch.

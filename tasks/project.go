@@ -172,11 +172,6 @@ func (p *Project) CheckCacheDir(dir string) error {
 	return CheckPath(dir)
 }
 
-// IsInCacheDir is for scagent's own use. It reports whether a name is at or below one of p.CacheDirs.
-func (p *Project) IsInCacheDir(name string) bool {
-	return slices.ContainsFunc(p.CacheDirs, func(dir string) bool { return isAtOrBelow(name, dir) })
-}
-
 func isAtOrBelow(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
 
 // whyNoProject says which part of t can't be combined with a project, in words that follow

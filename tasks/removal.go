@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Removal says when and why an agent removed an ended job, or removed the job's files, values or
@@ -48,6 +50,6 @@ var removalTexts = map[RemovalReason]string{
 // String returns a phrase that can follow "removed", such as "at 2026-01-05T08:00:00Z, because the
 // agent's disk was full".
 func (r Removal) String() string {
-	why := cmp.Or(removalTexts[r.Reason], "of "+Line(string(r.Reason)))
+	why := cmp.Or(removalTexts[r.Reason], "of "+phrase.Line(string(r.Reason)))
 	return fmt.Sprintf("at %s, because %s", r.At.UTC().Format(time.RFC3339), why)
 }

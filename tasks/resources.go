@@ -23,15 +23,7 @@ const (
 const (
 	GPU    = "gpu"
 	Memory = "memory" // counted in bytes
-	// Beside is for scagent's own use. It is the resource that limits tasks with NoSlot, each of
-	// which takes one unit. Every worker that supports resources announces it, with 0 if its policy
-	// forbids such tasks.
-	Beside = "-slots 0"
 )
-
-// OutOfMemoryText is for scagent's own use; programs check for CauseOutOfMemory. It begins the
-// error message of a task that the kernel killed for lack of memory.
-const OutOfMemoryText = "killed for lack of memory: "
 
 // MaxBeside is how many tasks with NoSlot a worker runs at once.
 const MaxBeside = 16
@@ -81,23 +73,6 @@ func ParseResources(text string) (r Resources, err error) {
 		r[name] = int64(n)
 	}
 	return r, nil
-}
-
-// NeedsOf is for scagent's own use. It returns the resources, other than slots, that a task with
-// the given Options.Need and Options.Slots takes, or nil if there are none. need must be valid.
-func NeedsOf(need string, slots int) Resources {
-	r, _ := ParseResources(need)
-	maps.DeleteFunc(r, func(_ string, n int64) bool { return n == 0 })
-	if len(r) == 0 {
-		r = nil
-	}
-
-	if slots == NoSlot {
-		with := Resources{Beside: 1}
-		with.Add(r, 1)
-		return with
-	}
-	return r
 }
 
 // Lacks returns the name of a resource of which r has too little for needs, after subtracting what

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -79,25 +80,6 @@ type Outcome struct {
 
 	StdoutBytes, StderrBytes int64 // the total number of bytes written to each stream
 }
-
-// ProgressText is for scagent's own use; programs use Progress. It begins a notice about the
-// transfer of an input, which replaces the previous such notice. With nothing after it, it means
-// that the transfer has ended.
-const ProgressText = "sending an input: "
-
-// PreparingText is for scagent's own use; programs use Progress. It begins a notice about workers
-// that are preparing tasks, as in "n2 sets up, 40 s", which replaces the previous such notice. With
-// nothing after it, it means that the preparations have ended.
-const PreparingText = "preparing: "
-
-// KilledText is for scagent's own use; programs check for CauseLeftProcesses. It begins
-// Outcome.Text for a task that succeeded but left processes running. Their names follow it.
-const KilledText = "processes that it left running were killed: "
-
-// ReplacedText is for scagent's own use. It begins the warning that a task's inputs have
-// overwritten files that its setup created. The warning is the last part of Outcome.Text, even if
-// the program failed.
-const ReplacedText = "-in replaces "
 
 // OutputFile is a file that a task has created and returns to its submitter.
 type OutputFile struct {
@@ -207,7 +189,7 @@ func (r *Result) Said() string {
 	if n := len(text) - MaxLineBytes/2; n > 0 { // keep the end of a long message, which is the most informative part
 		text = append([]byte("…"), text[n:]...)
 	}
-	return Line(string(text))
+	return phrase.Line(string(text))
 }
 
 // maxSaidBytes is how much of the standard error Said looks at.
@@ -282,32 +264,4 @@ func (r *Result) value() ([]byte, error) {
 		return r.Load()
 	}
 	return r.Value, nil
-}
-
-// ValueFile is for scagent's own use. It is the name of the output file that carries a function's
-// return value if that is too large to be sent inside a message.
-const ValueFile = "value"
-
-// ValueName is for scagent's own use. It returns the name of the output file that carries a large
-// return value, which is always the last output. That is ValueFile, except for Python and Node
-// tasks, whose own files might use that name.
-func (k Kind) ValueName() string {
-	if k.HasCallee() {
-		return ".scagent-value"
-	}
-	return ValueFile
-}
-
-// ValueContent is for scagent's own use. It returns the output file that carries a large return
-// value (see Kind.ValueName). It returns nil if the value is in o.Value, or if there is no value.
-func (o *Outcome) ValueContent(k Kind) *Content {
-	if !k.ReturnsValue() || len(o.Value) > 0 || len(o.Outputs) == 0 {
-		return nil
-	}
-
-	last := &o.Outputs[len(o.Outputs)-1]
-	if last.Name != k.ValueName() {
-		return nil
-	}
-	return &last.Content
 }

@@ -6,11 +6,6 @@ import (
 	"time"
 )
 
-// NoWorkerLeftText is for scagent's own use; programs check for CauseNoWorkerLeft. It ends the
-// error message of a task that every matching worker failed to prepare, after the names of those
-// workers.
-const NoWorkerLeftText = "; no other worker is left)"
-
 // Setup is a command that prepares a task's work directory, for example by installing dependencies.
 // A worker runs it once, and gives each task its own copy of the result. Most programs set only
 // Line. Tasks of the kinds Function and JS can't have a setup.

@@ -97,17 +97,3 @@ func unquoteWord(quoted string) string {
 	inner := strings.TrimSuffix(strings.TrimPrefix(quoted, "'"), "'")
 	return strings.ReplaceAll(inner, `'\''`, "'")
 }
-
-// changeShell applies change to t.Shell, and keeps the recorded positions of its values correct.
-func (t *Task) changeShell(change func(string) string) {
-	parts, err := t.ShellParts()
-	if err != nil || len(parts) == 1 {
-		t.Shell = change(t.Shell)
-		return
-	}
-
-	for i := range parts {
-		parts[i].Text = change(parts[i].Text)
-	}
-	t.SetShell(parts)
-}

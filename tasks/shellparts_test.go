@@ -44,20 +44,6 @@ func TestPlainShellValuesNeedNoNote(t *testing.T) {
 	}
 }
 
-func TestSlotKeepsPlacesOfShellValues(t *testing.T) {
-	var task Task
-	task.SetShell([]ShellPart{{Text: "run " + SlotMark + " "}, {Text: "a b", IsValue: true}})
-	filled, _ := task.WithSlot(7)
-
-	want := []ShellPart{{Text: "run 7 "}, {Text: "a b", IsValue: true}, {}}
-	if got, err := filled.ShellParts(); err != nil || !slices.Equal(got, want) {
-		t.Errorf("ShellParts() with a slot = %v, %v; want %v", got, err, want)
-	}
-	if _, err := task.ShellParts(); err != nil {
-		t.Errorf("ShellParts() of the original task = %v", err)
-	}
-}
-
 func TestWrongRecordOfShellValuesIsAnError(t *testing.T) {
 	for _, record := range []string{"x", "5-99", "-1-3", "5-5", "5-8", "5-10 5-10"} {
 		task := Task{Shell: "echo 'a b'", Added: Added{Notes: taskmeta.Notes{taskmeta.ShellValues: record}}}

@@ -3,9 +3,11 @@ package tasks
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/scagent/scagent/tasks/syntax/phrase"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Start delays a job until a given time or until other jobs have ended, or repeats it on a
@@ -91,7 +93,7 @@ func ParseHalt(s string) (h Halt, err error) {
 
 	when, rest, _ := strings.Cut(s, ",")
 	what, number, _ := strings.Cut(rest, "=")
-	count, percent, err := ParseShare(number)
+	count, percent, err := text.ParseShare(number)
 
 	validWhen := when == "now" || when == "soon"
 	validWhat := what == "fail" || what == "success" || what == "done"
@@ -119,28 +121,6 @@ func (h Halt) Text() string {
 	return fmt.Sprintf("%s,%s=%d", when, h.What, h.Count)
 }
 
-// ParseShare is for scagent's own use. It parses a positive number such as "5" into count, or a
-// percentage such as "50%" into percent. The other result is 0.
-func ParseShare(s string) (count, percent int, err error) {
-	digits, isShare := strings.CutSuffix(s, "%")
-	n, err := strconv.ParseInt(digits, 10, 32)
-	switch {
-	case err != nil || n < 1:
-		return 0, 0, errors.New("expected a number of at least 1, or a percentage such as 50%")
-	case isShare:
-		return 0, int(n), nil
-	}
-	return int(n), 0, nil
-}
-
-// These prefixes are for scagent's own use; programs check for CauseHalted and CauseNotStarted.
-// They begin the message of a task that was cancelled by a Halt, or because its Start condition
-// can't be met.
-const (
-	HaltedPrefix     = "halted after "
-	NotStartedPrefix = "not started: "
-)
-
 // WithTotal returns h with Percent converted to a Count, for a job with total tasks. If total is
 // -1, meaning unknown, it returns h unchanged.
 func (h Halt) WithTotal(total int) Halt {
@@ -160,11 +140,11 @@ func (h Halt) Reached(failed, ended, total int) string {
 	switch {
 	case limit == 0:
 	case h.What == "success" && ended-failed >= limit:
-		return fmt.Sprintf("%s%d %s succeeded", HaltedPrefix, limit, Plural(limit, "task", "tasks"))
+		return fmt.Sprintf("%s%d %s succeeded", phrase.HaltedPrefix, limit, phrase.Plural(limit, "task", "tasks"))
 	case h.What == "done" && ended >= limit:
-		return fmt.Sprintf("%s%d %s ended", HaltedPrefix, limit, Plural(limit, "task", "tasks"))
+		return fmt.Sprintf("%s%d %s ended", phrase.HaltedPrefix, limit, phrase.Plural(limit, "task", "tasks"))
 	case h.What == "fail" && failed >= limit:
-		return fmt.Sprintf("%s%d of %d tasks failed", HaltedPrefix, failed, ended)
+		return fmt.Sprintf("%s%d of %d tasks failed", phrase.HaltedPrefix, failed, ended)
 	}
 	return ""
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Target selects the workers for a task. The functions Any, All, On and Where create the common
@@ -31,19 +33,6 @@ type Target struct {
 	// Named is for scagent's own use. If it has rewritten On, as for a retry, Named keeps the names
 	// that the user gave.
 	Named []string `json:"-" codec:",omitempty"`
-}
-
-// WithoutSelection is for scagent's own use. It returns a target for any one of the workers that t
-// doesn't rule out by other means than On and Where.
-func (t Target) WithoutSelection() Target {
-	return Target{Except: t.Except, Force: t.Force, Trusted: t.Trusted, SecretsToAnyHost: t.SecretsToAnyHost, Named: t.GivenNames()}
-}
-
-// GivenNames is for scagent's own use. It returns the entries of On and Named, without duplicates.
-func (t Target) GivenNames() []string {
-	names := slices.Concat(t.On, t.Named)
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // Any returns a Target for any one worker, the first that has a free slot.
@@ -192,10 +181,10 @@ type Options struct {
 	Owner string `codec:",omitempty"`
 	// ClientHalt is a condition on which the client itself halts a batch. Some stored jobs have it
 	// instead of Pace. The agent doesn't enforce it, but learns from it that the batch may be a
-	// search (see Options.Search).
+	// search.
 	ClientHalt *Halt `codec:",omitempty"`
-	// Sources is set only by scagent. It is the result of Sources.String for the job's files, so
-	// that a retry can report which of them have changed.
+	// Sources is set only by scagent. It records where the job's files are on the submitter's
+	// host, so that a retry can report which of them have changed.
 	Sources string `codec:",omitempty"`
 	// Packing is set only by scagent. It records how the client packed the job's directories, so
 	// that a retry can leave out the same files. Agents do not interpret it.
@@ -243,10 +232,6 @@ type Options struct {
 	Request string `codec:",omitempty"`
 }
 
-// MaxPackingBytes is for scagent's own use. It is the maximum length of Options.Packing and
-// Options.Syntax.
-const MaxPackingBytes = 4 << 10
-
 // DetachedWait is how long a background job waits for a matching worker by default. It applies to
 // Func.Enqueue, agent.Jobs, and the flag -detach of `scagent submit` and `scagent map`.
 const DetachedWait = 7 * 24 * time.Hour
@@ -268,21 +253,6 @@ func DefaultOptions() Options {
 	}
 }
 
-// Search is for scagent's own use. If the job halts after a number of successes, as a search does,
-// it returns that condition. Otherwise it returns nil.
-func (o Options) Search() *Halt {
-	// Some stored jobs have ClientHalt instead of Pace.
-	halt := o.ClientHalt
-	if o.Pace != nil && o.Pace.Halt.What != "" {
-		halt = &o.Pace.Halt
-	}
-
-	if halt == nil || halt.What != "success" {
-		return nil
-	}
-	return halt
-}
-
 // AtMostOnce reports whether Attempts is 1, so that the task isn't restarted if its worker is lost.
 func (o Options) AtMostOnce() bool { return o.Attempts == 1 }
 
@@ -297,9 +267,9 @@ func (o Options) Validate() error {
 	}
 
 	switch {
-	case o.Name != Line(o.Name):
+	case o.Name != phrase.Line(o.Name):
 		return fmt.Errorf("%w: name is %.80q, expected one line of at most %d bytes, without leading, trailing or double spaces", ErrBadOptions, o.Name, MaxLineBytes)
-	case o.Command != Line(o.Command):
+	case o.Command != phrase.Line(o.Command):
 		return fmt.Errorf("%w: command is %.80q, expected one line of at most %d bytes, without leading, trailing or double spaces", ErrBadOptions, o.Command, MaxLineBytes)
 	case !isOwner(o.Owner):
 		return fmt.Errorf("%w: owner is %.80q, expected USER@HOST, one line of at most %d bytes", ErrBadOptions, o.Owner, MaxLineBytes)
@@ -353,7 +323,7 @@ type Submission struct {
 	// Options must be set, starting from DefaultOptions.
 	Options Options
 
-	// Needs lists the interpreters that a worker must have, as in Worker.Interpreters. The agent
+	// Needs lists the interpreters that a worker must have, such as "python3". The agent
 	// adds the interpreter of a File task by itself.
 	Needs []string
 

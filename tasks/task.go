@@ -154,7 +154,7 @@ type Task struct {
 	// CMD. Entrypoint implies OwnHome, and works only for the kinds Command and File.
 	Entrypoint bool `json:"entrypoint,omitempty"`
 	// UsesSlot makes the worker replace SlotMark in the task with the number of the slot that it
-	// runs in. Task.WithSlot lists the fields to which this applies.
+	// runs in. That applies to the command, Dir and Env, and to Args that are exactly SlotMark.
 	UsesSlot bool `json:"uses_slot,omitempty"`
 	// PackOutputs returns the output files packed into a tree, which is a single output with the
 	// mode TreeMode. Large files are still separate outputs. A tree can hold any number of files,
@@ -205,10 +205,6 @@ type Input struct {
 	Content
 }
 
-// StreamSize is for scagent's own use. It is the Content.Size of a stream, whose length isn't known
-// in advance.
-const StreamSize = -1
-
 // TreeMode is the OutputFile.Mode of an output that is a tree of packed files; see
 // Task.PackOutputs.
 const TreeMode = uint32(fs.ModeIrregular)
@@ -226,3 +222,7 @@ func (c *Content) Len() int64 {
 	}
 	return int64(len(c.Inline))
 }
+
+// SlotMark is the placeholder that a worker replaces with the number of the task's slot, if
+// Task.UsesSlot is set.
+const SlotMark = "{%}"

@@ -3,6 +3,7 @@ package tasks
 import (
 	"time"
 
+	"github.com/scagent/scagent/tasks/aspect/unsent"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
@@ -20,8 +21,8 @@ type Added struct {
 	// task of a batch to one worker (see Origin.On).
 	Origin *Origin `json:"origin,omitempty"`
 	// Draft marks a task that lacks its files, and so can't run.
-	Draft *Draft `json:"draft,omitempty"`
-	// Notes are small facts that need no field of their own. See AllMetadata for their encoding.
+	Draft *unsent.Draft `json:"draft,omitempty"`
+	// Notes are small facts that need no field of their own. They are encoded with the Metadata.
 	Notes taskmeta.Notes `json:"-"`
 
 	// These are copies from the Options, for the worker. RunName is Options.Name.
@@ -50,10 +51,3 @@ type Added struct {
 	// Bound tells the worker that no other worker may run the task.
 	Bound bool `json:"-"`
 }
-
-// AllMetadata is for scagent's own use. It returns Metadata together with the Notes, as specs and
-// JSON carry them. The caller must not modify the result.
-func (t *Task) AllMetadata() map[string]string { return taskmeta.Join(t.Metadata, t.Notes) }
-
-// SetAllMetadata is for scagent's own use. It reverses AllMetadata, and takes over the map.
-func (t *Task) SetAllMetadata(all map[string]string) { t.Metadata, t.Notes = taskmeta.Split(all) }

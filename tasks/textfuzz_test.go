@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	. "github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/notes"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // FuzzShellParts checks that the parts of a line give the line again, also with ranges that SetShell has not written.
@@ -24,7 +27,7 @@ func FuzzShellParts(f *testing.F) {
 			t.Fatalf("the parts of %q = %v, %v; want the value %q", task.Shell, parts, err, value)
 		}
 
-		task.SetAllMetadata(map[string]string{"scagent-shell-values": ranges})
+		notes.SetAllMetadata(&task, map[string]string{"scagent-shell-values": ranges})
 		parts, err = task.ShellParts()
 		again.SetShell(parts)
 		if err == nil && again.Shell != task.Shell {
@@ -40,8 +43,8 @@ func FuzzTexts(f *testing.F) {
 	f.Add("throw x\n ^\n\nError: x\n  at f\nNode.js v22.1.0")
 
 	f.Fuzz(func(t *testing.T, s string) {
-		sources := ParseSources(s)
-		if written := sources.String(); written != "" && !maps.Equal(ParseSources(written), sources) {
+		sources := uploaded.ParseSources(s)
+		if written := sources.String(); written != "" && !maps.Equal(uploaded.ParseSources(written), sources) {
 			t.Errorf("%q are written as %q", sources, written)
 		}
 		if names := SplitNames(s); strings.Join(names, ",") != s {
@@ -51,7 +54,7 @@ func FuzzTexts(f *testing.F) {
 		failed := Result{State: StateFailed, Outcome: Outcome{Code: Exit}, Stderr: []byte(s)}
 		said := failed.Said()
 		isUnedited := len(s) <= MaxLineBytes/2 && !strings.Contains(s, "\x1b")
-		isLine := slices.ContainsFunc(strings.Split(s, "\n"), func(l string) bool { return Line(l) == said })
+		isLine := slices.ContainsFunc(strings.Split(s, "\n"), func(l string) bool { return phrase.Line(l) == said })
 		if strings.Contains(said, "\n") || isUnedited && !isLine {
 			t.Errorf("Said of %q = %q", s, said)
 		}

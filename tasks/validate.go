@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/giturl"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -36,7 +37,7 @@ func (t *Task) Validate() error {
 	if giturl.HasCredentials(t.URL) {
 		return bad("the repository URL %v", giturl.ErrCredentials)
 	}
-	if t.InputText != Line(t.InputText) {
+	if t.InputText != phrase.Line(t.InputText) {
 		return bad("input_text is %.80q, expected one line of at most %d bytes", t.InputText, MaxLineBytes)
 	}
 	for _, in := range t.JobInputs {
@@ -50,7 +51,7 @@ func (t *Task) Validate() error {
 	if !isOwner(t.Owner) {
 		return bad("the owner is %.80q, expected one line of at most %d bytes", t.Owner, MaxLineBytes)
 	}
-	if t.By != Line(t.By) {
+	if t.By != phrase.Line(t.By) {
 		return bad("the submitting user is %.80q, expected one line of at most %d bytes", t.By, MaxLineBytes)
 	}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/membership/poolerr"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/taskerr"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Error is an error returned by the API. In a response, it is wrapped in an ErrorBody.
@@ -157,10 +158,10 @@ func ErrorOf(err error) *Error {
 
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {
-			return &Error{Code: s.code, Message: tasks.Clean(err.Error()), Status: s.status}
+			return &Error{Code: s.code, Message: phrase.Clean(err.Error()), Status: s.status}
 		}
 	}
-	return &Error{Code: CodeInternal, Message: tasks.Clean(err.Error()), Status: http.StatusInternalServerError}
+	return &Error{Code: CodeInternal, Message: phrase.Clean(err.Error()), Status: http.StatusInternalServerError}
 }
 
 // Unwrap returns the first sentinel error that maps to e's code, such as tasks.ErrNoMatch, or nil
@@ -176,12 +177,12 @@ func (e *Error) Unwrap() error {
 
 // BadRequest returns an error with the code CodeBadRequest.
 func BadRequest(format string, a ...any) *Error {
-	return &Error{Code: CodeBadRequest, Message: tasks.Clean(fmt.Sprintf(format, a...)), Status: http.StatusBadRequest}
+	return &Error{Code: CodeBadRequest, Message: phrase.Clean(fmt.Sprintf(format, a...)), Status: http.StatusBadRequest}
 }
 
 // RejectParameter returns the error for an unknown query parameter.
 func RejectParameter(name, remedy string) *Error {
 	e := BadRequest("unknown parameter %.80q; %s", name, remedy)
-	e.UnknownParameter = tasks.Shorten(name, 80)
+	e.UnknownParameter = phrase.Shorten(name, 80)
 	return e
 }

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // HeaderTimeout limits the time that a client may take to send a request's headers. For a client
@@ -48,7 +48,7 @@ func WithUser(ctx context.Context, c Caller) context.Context {
 // UserOf returns the user who has sent the request with this context, or "" if the user is unknown.
 func UserOf(ctx context.Context) string {
 	if k, ok := ctx.Value(userKey{}).(Caller); ok {
-		return tasks.Line(k.User())
+		return phrase.Line(k.User())
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxSeconds limits the durations in options to about 30 years.
@@ -225,7 +226,7 @@ func (s *OptionsSpec) start() (start *tasks.Start, err error) {
 		AfterAny: *cmp.Or(s.AfterAny, none),
 		Files:    *cmp.Or(s.FilesOf, none),
 		Every:    s.Every,
-		Program:  tasks.Line(s.Program),
+		Program:  phrase.Line(s.Program),
 	}
 
 	waitsForJobs := len(start.After)+len(start.AfterAny) > 0

@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -97,7 +98,7 @@ type RetryPreview struct {
 	// inputs=1.
 	Inputs []RetryInput `json:"inputs,omitempty"`
 	// Drafts contains the first 100,000 tasks that still need files from the caller, by index.
-	Drafts map[uint32]tasks.Draft `json:"drafts,omitempty"`
+	Drafts map[uint32]unsent.Draft `json:"drafts,omitempty"`
 	// Project is the tasks' project, or nil if they have none.
 	Project *tasks.Project `json:"project,omitempty"`
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
 )
 
 // fill gives each empty field of a struct a value, except the named ones. So a test also covers later fields.
@@ -147,7 +148,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		Mounts:     []tasks.Mount{{Dir: "/srv/data", Path: "/data"}},
 		Checkpoint: &tasks.Checkpoint{},
 		Callee:     &tasks.Callee{},
-		Added: tasks.Added{Origin: &tasks.Origin{}, Draft: &tasks.Draft{Stdin: "s"}, Project: &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0).UTC(),
+		Added: tasks.Added{Origin: &tasks.Origin{}, Draft: &unsent.Draft{Stdin: "s"}, Project: &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0).UTC(),
 			OwnRepositories: []string{".git"}, RebuiltRepositories: []string{"\xe9/.git"}}},
 		Terminal: &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80},
 	}

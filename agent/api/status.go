@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/leftover"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // StatusOf returns a task as clients see it. Output that is not UTF-8 is in the Base64 fields.
@@ -33,7 +34,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	if err == nil {
 		s.Result = v
 	} else if s.Error == "" {
-		s.Error = tasks.Clean(fmt.Sprintf("can't show the result: %v", err))
+		s.Error = phrase.Clean(fmt.Sprintf("can't show the result: %v", err))
 	}
 
 	for i := range r.Outputs {

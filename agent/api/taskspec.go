@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/notes"
 )
 
 // taskBody is the JSON form of a task. It embeds tasks.Task, which is encoded by its own tags, and
@@ -67,7 +68,7 @@ type batchBody struct {
 // bodyOf returns a task as clients send it.
 func bodyOf(t *tasks.Task) taskBody {
 	b := taskBody{Task: *t}
-	b.Metadata = t.AllMetadata()
+	b.Metadata = notes.AllMetadata(t)
 	b.taskBytes = splitBytes(&b.Task)
 	b.ContentBase64, b.Blob = fieldsOf(t.Content)
 	b.StdinBase64, b.StdinBlob = fieldsOf(t.Stdin)
@@ -116,7 +117,7 @@ func fieldsOf(c *tasks.Content) (inline *[]byte, hash string) {
 // task returns the task, with the contents from the JSON fields.
 func (b *taskBody) task() (tasks.Task, error) {
 	t := b.Task
-	t.SetAllMetadata(maps.Clone(t.Metadata))
+	notes.SetAllMetadata(&t, maps.Clone(t.Metadata))
 	t.Image = b.ImageSpec.Image()
 	err := b.join(&t)
 	if err != nil {

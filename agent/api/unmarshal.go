@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -69,7 +69,7 @@ func explain(err error, body []byte) error {
 func unknownField(err error) string {
 	_, quoted, _ := strings.Cut(err.Error(), "json: unknown field ")
 	field, _ := strconv.Unquote(quoted) // empty after an error
-	return tasks.Shorten(field, 200)
+	return phrase.Shorten(field, 200)
 }
 
 // walker checks the names of fields in JSON that encoding/json has accepted. The JSON is therefore

@@ -16,12 +16,13 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // run executes argv: "echo TEXT", "exit", "large" for 1 MiB of output, or "hold", which runs until
 // it is stopped.
-func run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	switch a.Task.Argv[0] {
 	case "echo":
 		io.WriteString(a.Stdout, strings.Join(a.Task.Argv[1:], " ")+"\n")

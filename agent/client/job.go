@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 )
 
 // ByJob returns a client that treats a job and its retries as one job, under the job's original ID.
@@ -23,7 +24,7 @@ func (c *Client) ByJob() *Client {
 
 // WithSources is for scagent's own commands. It returns a client whose submissions and retries tell
 // the agent where their files are on this host. Both clients share their connections.
-func (c *Client) WithSources(s tasks.Sources) *Client {
+func (c *Client) WithSources(s uploaded.Sources) *Client {
 	own := *c
 	own.sources = s.String()
 	return &own

@@ -19,8 +19,8 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -364,13 +364,13 @@ func (d *Doctor) checked(h *Here, peers []Peer) []string {
 	}
 
 	if h.Others > 0 {
-		list = append(list, fmt.Sprintf("%d of %d other %s: TCP, UDP, large packets and clocks", members, h.Others, tasks.Plural(h.Others, "member", "members")))
+		list = append(list, fmt.Sprintf("%d of %d other %s: TCP, UDP, large packets and clocks", members, h.Others, phrase.Plural(h.Others, "member", "members")))
 	}
 	if d.Beacon != nil {
 		list = append(list, "announcements on the network in the last minute")
 	}
 	if others := len(peers) - members; others > 0 {
-		list = append(list, fmt.Sprintf("%d %s outside the pool", others, tasks.Plural(others, "host", "hosts")))
+		list = append(list, fmt.Sprintf("%d %s outside the pool", others, phrase.Plural(others, "host", "hosts")))
 	}
 	return list
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // staleSecretFile returns a finding if the secret file still contains the secret that `scagent
@@ -64,7 +64,7 @@ func (d *Doctor) withoutRemoved(ctx context.Context, peers []Peer) (others []Pee
 	wg.Wait()
 
 	for i, p := range peers {
-		line := fmt.Sprintf("%s was removed from the pool, so don't give it the secret", tasks.Clean(names[i]))
+		line := fmt.Sprintf("%s was removed from the pool, so don't give it the secret", phrase.Clean(names[i]))
 		switch {
 		case !removed[i]:
 			others = append(others, p)

@@ -7,8 +7,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/fitness"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // judgeStorage returns the problems with disk space for jobs. It combines all hosts into one
@@ -17,7 +17,7 @@ func judgeStorage(all []api.Storage) (list []api.Finding) {
 	var full, unread []string
 	for _, s := range all {
 		if s.Full {
-			full = append(full, tasks.Line(s.Host))
+			full = append(full, phrase.Line(s.Host))
 		}
 		if len(s.Largest) > 0 {
 			unread = append(unread, describeUnread(s))
@@ -38,9 +38,9 @@ func judgeStorage(all []api.Storage) (list []api.Finding) {
 func describeUnread(s api.Storage) string {
 	var jobs []string
 	for _, job := range s.Largest {
-		jobs = append(jobs, fmt.Sprintf("%s (%s)", tasks.Line(job.ID.Short()+" "+job.Name), humanize.IBytes(uint64(job.Bytes))))
+		jobs = append(jobs, fmt.Sprintf("%s (%s)", phrase.Line(job.ID.Short()+" "+job.Name), humanize.IBytes(uint64(job.Bytes))))
 	}
 
 	return fmt.Sprintf("%s stores %s of results that haven't been downloaded, above its -retain-bytes of %s: %s",
-		tasks.Line(s.Host), humanize.IBytes(uint64(s.UnfetchedBytes)), humanize.IBytes(uint64(s.LimitBytes)), strings.Join(jobs, ", "))
+		phrase.Line(s.Host), humanize.IBytes(uint64(s.UnfetchedBytes)), humanize.IBytes(uint64(s.LimitBytes)), strings.Join(jobs, ", "))
 }

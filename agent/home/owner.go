@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/service"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // ownerName is the file in the state directory that records its Owner.
@@ -147,7 +148,7 @@ type queueError struct {
 }
 
 func (e *queueError) Error() string {
-	what := fmt.Sprintf("contains %d queued %s for the cluster %q", e.n, tasks.Plural(e.n, "task", "tasks"), e.cluster)
+	what := fmt.Sprintf("contains %d queued %s for the cluster %q", e.n, phrase.Plural(e.n, "task", "tasks"), e.cluster)
 	if e.err != nil {
 		what = fmt.Sprintf("belongs to the cluster %q, and may contain queued tasks (%v)", e.cluster, e.err)
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // DefaultTimeout is the default of Config.Timeout.
@@ -245,7 +245,7 @@ func (h Hook) String() string { return string(h.Pattern) + "=" + h.Command }
 const nameRunes = 60
 
 // name returns a shortened, quoted form of h for the log.
-func (h Hook) name() string { return strconv.Quote(tasks.Shorten(h.String(), nameRunes)) }
+func (h Hook) name() string { return strconv.Quote(phrase.Shorten(h.String(), nameRunes)) }
 
 // Group manages an agent's current hooks, and lets them be replaced. The zero Group has no hooks.
 type Group struct {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"golang.org/x/time/rate"
 )
 
@@ -129,7 +129,7 @@ func (s *stream) add(b []byte) {
 // flush logs s.partial as a line unless it is empty, and starts the next line.
 func (s *stream) flush() {
 	if line := strings.TrimRight(string(s.partial), "\r"); line != "" {
-		s.first = cmp.Or(s.first, strings.TrimSpace(tasks.Clean(tasks.Cut(line, firstBytes))))
+		s.first = cmp.Or(s.first, strings.TrimSpace(phrase.Clean(phrase.Cut(line, firstBytes))))
 		s.o.line(s.name, line)
 	}
 	s.partial = s.partial[:0]

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 )
 
 // environment parses the output of env -0 in a file.
@@ -47,7 +48,7 @@ func TestCommandReceivesEvent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ids, err := tasks.NewIDs("abcdefgh")
+	ids, err := taskid.NewGenerator("abcdefgh")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // These are environment variables.
@@ -44,7 +44,7 @@ func OpennessOfVariable(getenv func(string) string) (Openness, error) {
 	text := getenv(OpenVariable)
 	isOpen, err := strconv.ParseBool(cmp.Or(text, "false"))
 	if err != nil {
-		return Closed, fmt.Errorf("invalid %s %q: expected true or false", OpenVariable, tasks.Shorten(text, 40))
+		return Closed, fmt.Errorf("invalid %s %q: expected true or false", OpenVariable, phrase.Shorten(text, 40))
 	}
 
 	if isOpen {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // puppets runs attempts that end when the test says so.
@@ -39,7 +40,7 @@ func (p *puppets) count(starts, running int) {
 	p.running += running
 }
 
-func (p *puppets) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (p *puppets) run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	p.count(1, 1)
 	defer p.count(0, -1)
 
@@ -251,7 +252,7 @@ func TestOutageOfMasterCostsNoAttempt(t *testing.T) {
 }
 
 func TestHedgeRepeatsStragglerElsewhere(t *testing.T) {
-	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "slow" && a.N == 1 {
 			return stopped(ctx)
 		}
@@ -282,7 +283,7 @@ func TestHedgeRepeatsStragglerElsewhere(t *testing.T) {
 }
 
 func TestHedgeContinuesAfterRestartOfMaster(t *testing.T) {
-	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Index == 0 && a.N == 1 {
 			return stopped(ctx)
 		}

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestStragglerGetsSlotAsSoonAsItIsIdle(t *testing.T) {
 	const usual = 1100 * time.Millisecond
-	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "slow" && a.N == 1 {
 			return stopped(ctx)
 		}

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 // Ids of tasks can be guessed, so a node that reports a result must have had the attempt.
 func TestResultOfOtherWorkerIsIgnored(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return stopped(ctx) }, func(t *testing.T, b *cluster) {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome { return stopped(ctx) }, func(t *testing.T, b *cluster) {
 		say := func(l *wire.Link, id tasks.ID, n uint32) {
 			sendResult(l, wire.Key{Task: id, N: n}, &tasks.Outcome{Value: []byte("1")})
 			synctest.Wait()

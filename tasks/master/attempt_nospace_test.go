@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // smallDisk is a runner whose disk fits one task at a time, apart from those named "small".
@@ -17,7 +18,7 @@ type smallDisk struct {
 	started []tasks.ID // by run
 }
 
-func (d *smallDisk) run(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func (d *smallDisk) run(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.Task.Argv[0] == "small" {
 		return succeeded()
 	}
@@ -78,7 +79,7 @@ func TestTaskThatDoesNotFitGoesToAnotherWorker(t *testing.T) {
 		run := b.submit(cmd("large", tasks.Any()))
 		time.Sleep(time.Minute)
 
-		b.addWithSetups("w2", func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() })
+		b.addWithSetups("w2", func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() })
 		if got := b.wait(run)[0]; got.State != tasks.StateDone {
 			t.Errorf("the task is %s: %s", got.State, got.Text)
 		}
@@ -139,7 +140,7 @@ func TestTaskIsOfferedAgainWhenAnotherMastersTaskEnds(t *testing.T) {
 func TestFollowerIsToldWhichJobIsInTheWay(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		var server *Run
-		b.addWithSetups("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			if a.Task.Argv[0] == "server" {
 				<-ctx.Done()
 				return succeeded()

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -64,7 +65,7 @@ func (m *Master) runActionsLocked(now time.Time) {
 		case schedule.Refuse:
 			text := fmt.Sprintf("worker %q can no longer run the task (%s)", w.Info.Name, cmp.Or(a.Task.Class.LacksEnvironment(a.Worker), a.Task.Class.TooLarge(a.Worker)))
 			if slots := taskOf(a.Task).options().Slots; slots > w.Info.Slots {
-				text = fmt.Sprintf("worker %q now has only %d %s, but the task needs %d", w.Info.Name, w.Info.Slots, tasks.Plural(w.Info.Slots, "slot", "slots"), slots)
+				text = fmt.Sprintf("worker %q now has only %d %s, but the task needs %d", w.Info.Name, w.Info.Slots, phrase.Plural(w.Info.Slots, "slot", "slots"), slots)
 			}
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
 		case schedule.GiveUp:

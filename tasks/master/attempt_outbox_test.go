@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
@@ -17,7 +18,7 @@ import (
 // writing returns a runner that writes out before it runs for d.
 func (c *startCounter) writing(d time.Duration, out string) runner {
 	run := c.run(d)
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		fmt.Fprint(a.Stdout, out)
 		fmt.Fprint(a.Stderr, "err")
 		return run(ctx, a)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestFilesOfRepeatedAttemptAreReleased(t *testing.T) {
@@ -17,7 +18,7 @@ func TestFilesOfRepeatedAttemptAreReleased(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			failure.Outputs = []tasks.OutputFile{{Name: "log", Content: tasks.Content{Blob: strings.Repeat("a", 64), Size: 1 << 20}}}
 			var calls atomic.Int32
-			run := func(context.Context, *tasks.Attempt) tasks.Outcome {
+			run := func(context.Context, *execution.Attempt) tasks.Outcome {
 				if calls.Add(1) == 1 {
 					return failure
 				}

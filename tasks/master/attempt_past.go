@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // addPast adds a to its task's list of past attempts. It is for attempts whose outcome doesn't
@@ -25,7 +26,7 @@ func (a *attempt) addPast(o *tasks.Outcome) {
 		Code:    o.Code,
 		Exit:    o.Exit,
 		Signal:  o.Signal,
-		Text:    tasks.Line(o.Text),
+		Text:    phrase.Line(o.Text),
 		Cause:   o.Cause,
 
 		StartFailed: o.Fault == tasks.FaultStart,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -19,7 +20,7 @@ import (
 // idle.
 func TestLongAndShortTasksKeepAllSlotsBusy(t *testing.T) {
 	t.Parallel()
-	inBubble(t, 4, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 4, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "long" {
 			time.Sleep(10 * time.Second)
 		} else {
@@ -66,7 +67,7 @@ func TestTwoMastersShareWorkers(t *testing.T) {
 		t.Run(length.String(), func(t *testing.T) {
 			var mu sync.Mutex
 			ran := map[string]int{}
-			inBubble(t, 2, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			inBubble(t, 2, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 				time.Sleep(length)
 				mu.Lock()
 				defer mu.Unlock()
@@ -118,7 +119,7 @@ func (b *cluster) occupy(m *Master, worker string) {
 // Tasks that were sent to a worker that another master has filled do not wait until the end of the list.
 func TestLongTasksOfOthersDelayNoTask(t *testing.T) {
 	var c startCounter
-	inBubble(t, 3, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 3, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "long" {
 			return c.run(time.Hour)(ctx, a)
 		}
@@ -178,7 +179,7 @@ func (f linksFunc) Connect(ctx context.Context, node string) (*wire.Link, error)
 func TestTaskWithSeveralSlotsIsNotStarved(t *testing.T) {
 	for _, target := range []tasks.Target{tasks.Any(), tasks.On("w1")} {
 		t.Run(fmt.Sprint(target.On), func(t *testing.T) {
-			inBubble(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			inBubble(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 				time.Sleep(time.Second)
 				return succeeded()
 			}, func(t *testing.T, b *cluster) {
@@ -203,7 +204,7 @@ func TestTaskWithSeveralSlotsIsNotStarved(t *testing.T) {
 
 // The tasks sent to a worker at a time are bounded in bytes, not only in number.
 func TestCreditIsBoundedByBytes(t *testing.T) {
-	inBubble(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if len(a.Task.Argv) > 1 {
 			time.Sleep(time.Second)
 		}
@@ -236,7 +237,7 @@ func TestCreditIsBoundedByBytes(t *testing.T) {
 
 // All tasks run while workers join, change and leave.
 func TestTasksRunWhileWorkersChange(t *testing.T) {
-	inBubble(t, 3, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 3, func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Second)
 		return succeeded()
 	}, func(t *testing.T, b *cluster) {
@@ -317,7 +318,7 @@ func TestQueryForFreeSlotsIsReevaluated(t *testing.T) {
 // Reserved slots are free again after the task is cancelled.
 func TestCancelFreesReservedSlots(t *testing.T) {
 	for _, target := range []tasks.Target{tasks.Any(), tasks.On("w1")} {
-		inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			if a.Task.Argv[0] == "long" {
 				return stopped(ctx)
 			}

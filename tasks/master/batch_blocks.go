@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -114,7 +115,7 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 	}
 
 	block.Len++
-	return block.First.Plus(block.Len - 1)
+	return taskid.Plus(block.First, block.Len-1)
 }
 
 // unwritten returns a record with the tasks of the last block, or none if the journal has them all.
@@ -124,7 +125,7 @@ func (s *storedTasks) unwritten() []journal.Record {
 	}
 
 	s.written = len(s.last.Specs)
-	s.reservation.lastWritten = s.lastBlock().First.Plus(s.written - 1)
+	s.reservation.lastWritten = taskid.Plus(s.lastBlock().First, s.written-1)
 
 	value := s.last.Encode()
 	size := int64(recordBlocks(len(value))) * blockBytes

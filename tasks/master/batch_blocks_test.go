@@ -13,13 +13,15 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // numberRunner ends a task with the number that is its argument as output. Each tenth task fails.
-func numberRunner(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func numberRunner(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	time.Sleep(100 * time.Millisecond)
 	io.WriteString(a.Stdout, a.Task.Argv[len(a.Task.Argv)-1])
 	if a.Index%10 == 9 {
@@ -232,7 +234,7 @@ func TestWaitingTasksAreListedAndCancelled(t *testing.T) {
 
 func TestDetachedBatchObeysLimit(t *testing.T) {
 	var running, most atomic.Int32
-	r := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	r := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		most.Store(max(most.Load(), running.Add(1)))
 		defer running.Add(-1)
 		return numberRunner(ctx, a)
@@ -414,8 +416,8 @@ func TestLateFollowerGetsEachResultOnce(t *testing.T) {
 }
 
 func TestResultFromJournalCanLoadLargeValue(t *testing.T) {
-	large := func(context.Context, *tasks.Attempt) tasks.Outcome {
-		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: tasks.ValueFile, Content: tasks.Content{Blob: "staged", Size: 5}}}}
+	large := func(context.Context, *execution.Attempt) tasks.Outcome {
+		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: outputs.ValueFile, Content: tasks.Content{Blob: "staged", Size: 5}}}}
 	}
 	c := &smallStore{room: 100}
 	onSmallDisk(t, 10<<20, large, func(t *testing.T, b *cluster, _ *smallJournal) {
@@ -436,7 +438,7 @@ func TestResultFromJournalCanLoadLargeValue(t *testing.T) {
 
 // The inputs of failed tasks stay, so that these can be repeated.
 func TestFetchedBatchKeepsOnlyInputsOfFailures(t *testing.T) {
-	withFile := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	withFile := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := numberRunner(ctx, a)
 		o.Outputs = leaving(1)(ctx, a).Outputs
 		return o

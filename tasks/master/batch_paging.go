@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -133,7 +134,7 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 		b.counts.Queued--
 
 		t := &task{index: rec.Indexes[o.position], queuedAt: rec.QueuedAt}
-		t.ID = block.First.Plus(o.position)
+		t.ID = taskid.Plus(block.First, o.position)
 		b.enterLocked(phase, o.class, t, &o.what, rec.Specs[o.position])
 		start(t)
 	}
@@ -156,7 +157,7 @@ type decodedTask struct {
 // for the class of each returned task, even after an error.
 func (b *Batch) decodeBlockLocked(first tasks.ID, rec *record.Block, ended map[tasks.ID]bool) (open []decodedTask, err error) {
 	for n, spec := range rec.Specs {
-		if ended[first.Plus(n)] {
+		if ended[taskid.Plus(first, n)] {
 			continue
 		}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	running "github.com/scagent/scagent/tasks/worker"
@@ -154,7 +155,7 @@ func TestFollowerOfOneTaskGetsOnlyItsResultWhenRunIsCancelled(t *testing.T) {
 func TestFollowedWaitingTaskRunsInItsTurn(t *testing.T) {
 	suite.Long(t)
 	var started atomic.Int32
-	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		started.Add(1)
 		return numberRunner(ctx, a)
 	}
@@ -177,7 +178,7 @@ func TestDetachedBatchFillsLargePoolBesideOtherJobs(t *testing.T) {
 	const slots = leastLoaded + 2*blockTasks
 
 	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
-		w := b.add("w1", func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome { return stopped(ctx) }, func(c *running.Config) { c.Slots = slots })
+		w := b.add("w1", func(ctx context.Context, _ *execution.Attempt) tasks.Outcome { return stopped(ctx) }, func(c *running.Config) { c.Slots = slots })
 		info := w.info()
 		info.Slots = slots
 		b.m.Update(info)

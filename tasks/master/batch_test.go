@@ -14,10 +14,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-func echoRunner(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func echoRunner(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	time.Sleep(time.Second)
 	io.WriteString(a.Stdout, a.Task.Argv[0])
 	return succeeded()
@@ -222,7 +223,7 @@ func TestBatchRespectsTarget(t *testing.T) {
 }
 
 func TestBatchCancelAndClose(t *testing.T) {
-	inBubble(t, 1, func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome { return stopped(ctx) }, func(t *testing.T, b *cluster) {
+	inBubble(t, 1, func(ctx context.Context, _ *execution.Attempt) tasks.Outcome { return stopped(ctx) }, func(t *testing.T, b *cluster) {
 		batch, err := b.m.OpenBatch(tasks.Any(), tasks.DefaultOptions(), 5)
 		if err != nil {
 			t.Fatal(err)
@@ -269,7 +270,7 @@ func TestBatchCancelAndClose(t *testing.T) {
 
 func TestDropKeepsRunningTasks(t *testing.T) {
 	release := make(chan struct{})
-	inBubble(t, 2, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		<-release
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	}, func(t *testing.T, b *cluster) {
@@ -334,7 +335,7 @@ func TestBatchHoldsContentsUntilSealed(t *testing.T) {
 }
 
 func TestBatchAcceptsIndexOfCaller(t *testing.T) {
-	inBubble(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Code: tasks.Exit, Exit: a.Index}
 	}, func(t *testing.T, b *cluster) {
 		batch, err := b.m.OpenBatch(tasks.Any(), tasks.DefaultOptions(), 0)

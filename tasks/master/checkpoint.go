@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -97,7 +98,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 		c.Resumable = &record.Resumable{Input: c.Key}
 	}
 	if what.Origin != nil {
-		c.Place = cmp.Or(what.Origin.Places[tasks.CheckpointPlace], what.Origin.Places[""])
+		c.Place = cmp.Or(what.Origin.Places[outputs.CheckpointPlace], what.Origin.Places[""])
 	}
 
 	cs.add(c)

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/taskerr"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -365,7 +366,7 @@ func (t *task) noteCheckpointProblem(text string) {
 // noteProblem records why a checkpoint wasn't saved, logs it, and tells the task's followers. The
 // task may already have ended.
 func (cs *checkpoints) noteProblem(c *checkpoint, task tasks.ID, text string) {
-	text = tasks.Line(text)
+	text = phrase.Line(text)
 	if text == c.problem {
 		return
 	}

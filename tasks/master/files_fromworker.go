@@ -12,8 +12,10 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/taskerr"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -201,7 +203,7 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 	o.Code = tasks.Cancelled
 	o.Text = "cancelled while its files were being downloaded: " + o.Text
 	if f.w.m.cfg.Contents.Full(err) {
-		o.Text = tasks.FilesDroppedText + f.w.m.hostName()
+		o.Text = phrase.FilesDroppedText + f.w.m.hostName()
 		o.Cause = &tasks.Cause{FilesDroppedOn: f.w.m.hostName()}
 	}
 	return o
@@ -292,7 +294,7 @@ func (f *outputFetch) showLackOfRoom(lacks bool) {
 // task, and releases the file.
 func (f *outputFetch) loadValue() (err error) {
 	o := &f.outcome
-	c := o.ValueContent(f.t.Class.Kind())
+	c := outputs.ValueContent(o, f.t.Class.Kind())
 	if c == nil {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // fillDisk restarts the master with a disk that has no room for files. If reclaimable is set, MakeRoom frees enough.
@@ -44,7 +45,7 @@ func (b *cluster) cancelSaving() tasks.Result {
 func TestCancelledTaskSaysThatItsFilesWereDropped(t *testing.T) {
 	withJournals(t, 1, savesState, func(t *testing.T, b *cluster) {
 		b.fillDisk(false)
-		if r := b.cancelSaving(); r.State != tasks.StateCancelled || !strings.HasPrefix(r.Text, tasks.FilesDroppedText) {
+		if r := b.cancelSaving(); r.State != tasks.StateCancelled || !strings.HasPrefix(r.Text, phrase.FilesDroppedText) {
 			t.Errorf("it is %s with %q, want cancelled with dropped files", r.State, r.Text)
 		}
 	})
@@ -67,8 +68,8 @@ func TestTaskAndRunSayThatFilesWaitForRoom(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		for _, got := range []string{run.Tasks()[0].Waits, b.summary(run.ID()).Waits} {
-			if !strings.HasPrefix(got, tasks.FilesWaitText) {
-				t.Errorf("it waits with %q, want %q", got, tasks.FilesWaitText)
+			if !strings.HasPrefix(got, phrase.FilesWaitText) {
+				t.Errorf("it waits with %q, want %q", got, phrase.FilesWaitText)
 			}
 		}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 )
 
@@ -100,7 +101,7 @@ func (t *task) filesGone() bool { return t.extra != nil && t.extra.filesFetched 
 
 // setValueLoader sets r.Load if a function's return value is stored as a file.
 func (m *Master) setValueLoader(r *tasks.Result) {
-	if c := r.ValueContent(r.Kind); c != nil {
+	if c := outputs.ValueContent(&r.Outcome, r.Kind); c != nil {
 		c := *c
 		r.Load = func() ([]byte, error) { return m.cfg.Contents.Load(&c) }
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -70,7 +72,7 @@ func contents(t *tasks.Task) []*tasks.Content {
 		}
 	}
 	if t.StdinStream != "" {
-		cs = append(cs, &tasks.Content{Blob: t.StdinStream, Size: tasks.StreamSize})
+		cs = append(cs, &tasks.Content{Blob: t.StdinStream, Size: execution.StreamSize})
 	}
 	for i := range t.Inputs {
 		if t.Inputs[i].Blob != "" {
@@ -113,7 +115,7 @@ func storedOutputs(r *tasks.Result) []tasks.OutputFile {
 
 // withoutValue returns the outputs of r, except for a file that contains a function's return value.
 func withoutValue(r *tasks.Result) []tasks.OutputFile {
-	if r.ValueContent(r.Kind) != nil {
+	if outputs.ValueContent(&r.Outcome, r.Kind) != nil {
 		return r.Outputs[:len(r.Outputs)-1]
 	}
 	return r.Outputs

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
@@ -17,7 +18,7 @@ import (
 // has ended. A restart holds both again.
 func TestFilesAreOnDiskBeforeTheJournalNamesThem(t *testing.T) {
 	in, out := hash('1'), hash('2')
-	withJournals(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	withJournals(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Blob: out, Size: 5}}}}
 	}, func(t *testing.T, b *cluster) {
 		var mu sync.Mutex
@@ -61,7 +62,7 @@ func TestFilesAreOnDiskBeforeTheJournalNamesThem(t *testing.T) {
 
 // The files of a failed attempt are released when the task is retried.
 func TestRetryReleasesFiles(t *testing.T) {
-	inBubble(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		o := tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Blob: hash(byte('0' + a.N)), Size: 5}}}}
 		if a.N < 3 {
 			o.Code, o.Exit = tasks.Exit, 1
@@ -91,7 +92,7 @@ func TestRetryReleasesFiles(t *testing.T) {
 // Files that were not fetched yet are gone after a restart of the worker, so the attempt is lost.
 func TestFilesAreLostIfWorkerRestartsDuringFetch(t *testing.T) {
 	var c startCounter
-	writes := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	writes := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := c.run(time.Second)(ctx, a)
 		if a.N == 1 {
 			o.Outputs = []tasks.OutputFile{{Name: "o", Content: tasks.Content{Blob: hash('2'), Size: 5}}}
@@ -123,7 +124,7 @@ func TestFilesAreLostIfWorkerRestartsDuringFetch(t *testing.T) {
 
 // making is run, but the task also leaves a file.
 func (c *startCounter) making(d time.Duration) runner {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := c.run(d)(ctx, a)
 		o.Outputs = []tasks.OutputFile{{Name: "o", Content: tasks.Content{Blob: hash('2'), Size: 5}}}
 		return o
@@ -276,7 +277,7 @@ func TestNextStartFetchesFilesAfterClose(t *testing.T) {
 // However fast tasks end, the number of concurrent fetches per worker, and with it the connections and
 // descriptors, is bounded.
 func TestFetchesPerWorkerAreBounded(t *testing.T) {
-	inBubble(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Blob: hash('2'), Size: 5}}}}
 	}, func(t *testing.T, b *cluster) {
 		var mu sync.Mutex
@@ -325,7 +326,7 @@ func TestFetchWaitsForDiskSpace(t *testing.T) {
 		{"until it is cancelled", true, tasks.StateCancelled},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withJournals(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome {
+			withJournals(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome {
 				return tasks.Outcome{Outputs: []tasks.OutputFile{
 					{Name: "o", Content: tasks.Content{Blob: "staged-1", Size: 5}}, {Name: "p", Content: tasks.Content{Blob: "staged-2", Size: 5}},
 				}}

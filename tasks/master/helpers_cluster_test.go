@@ -15,6 +15,8 @@ import (
 
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
@@ -22,9 +24,9 @@ import (
 )
 
 // runner runs all tasks of a test.
-type runner func(ctx context.Context, a *tasks.Attempt) tasks.Outcome
+type runner func(ctx context.Context, a *execution.Attempt) tasks.Outcome
 
-func (r runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	start := time.Now()
 	o := r(ctx, a)
 	o.Started, o.Finished = start, time.Now()
@@ -236,8 +238,8 @@ func (b *cluster) add(name string, r runner, change ...func(*running.Config)) *c
 	return bw
 }
 
-func (w *clusterWorker) info() tasks.Worker {
-	return tasks.Worker{ID: w.id, Boot: "1", Name: w.name, Slots: 2, Available: true, Known: true,
+func (w *clusterWorker) info() dispatch.Worker {
+	return dispatch.Worker{ID: w.id, Boot: "1", Name: w.name, Slots: 2, Available: true, Known: true,
 		Kinds: []tasks.Kind{tasks.Command, tasks.Function}, Functions: []string{"f"}}
 }
 

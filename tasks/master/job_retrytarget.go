@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -70,7 +71,7 @@ func (c retarget) OnlyExcludes() bool { return !c.selects() }
 // these are the present workers of the job without the excluded ones.
 func (c retarget) Allowed(s tasks.Submission, present []string) (ids []string, err error) {
 	ro := c.roster
-	s.Target = c.Apply(s.Target.WithoutSelection())
+	s.Target = c.Apply(dispatch.WithoutSelection(s.Target))
 	s.Options.Detached = true
 	s.Options.Expect = 0
 	s.Options.ExpectAll = false

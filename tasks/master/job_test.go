@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // retryWith submits the next round of a job with another command.
@@ -118,7 +119,7 @@ func TestRetentionRemovesJobAsAWhole(t *testing.T) {
 }
 
 func TestJobFollowerContinuesWithRoundThatStartsMeanwhile(t *testing.T) {
-	failsOnFirst := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	failsOnFirst := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "mixed" && a.Index == 0 {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		}

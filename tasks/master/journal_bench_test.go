@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
 )
@@ -24,7 +26,7 @@ func BenchmarkDurableSubmit(b *testing.B) {
 			bn.change = func(cfg *Config) { cfg.MaxQueued = 100_000_000 }
 		})
 		b.Cleanup(bn.close)
-		bn.m.Update(tasks.Worker{ID: nodeID("w1"), Boot: "1", Name: "w1", Slots: 1, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
+		bn.m.Update(dispatch.Worker{ID: nodeID("w1"), Boot: "1", Name: "w1", Slots: 1, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
 		b.ReportAllocs()
 		b.ResetTimer()
 		return bn
@@ -87,7 +89,7 @@ func BenchmarkRestart(b *testing.B) {
 	began := make(chan struct{}, 1)
 	bn := newCluster(b, log.New(io.Discard, "", 0), func(bn *cluster) { bn.dir = b.TempDir() })
 	defer bn.close()
-	w := bn.add("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	w := bn.add("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		select {
 		case began <- struct{}{}:
 		default:
@@ -108,7 +110,7 @@ func BenchmarkRestart(b *testing.B) {
 		b.StopTimer()
 		bn.killMaster()
 		bn.kill(w.name)
-		bn.add(w.name, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		bn.add(w.name, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			select {
 			case began <- struct{}{}:
 			default:

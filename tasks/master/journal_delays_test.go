@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // startTimes records when attempts start.
@@ -18,7 +19,7 @@ type startTimes struct {
 
 // runner returns a runner that takes a second, and ends with an outcome.
 func (s *startTimes) runner(o tasks.Outcome) runner {
-	return func(context.Context, *tasks.Attempt) tasks.Outcome {
+	return func(context.Context, *execution.Attempt) tasks.Outcome {
 		s.mu.Lock()
 		s.times = append(s.times, time.Now())
 		s.mu.Unlock()

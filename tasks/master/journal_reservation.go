@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -123,7 +124,7 @@ func (s *storedTasks) idAfter(id tasks.ID, n int) tasks.ID {
 	for position += n; position >= blocks[i].Len && i < len(blocks)-1; i++ {
 		position -= blocks[i].Len
 	}
-	return blocks[i].First.Plus(min(position, blocks[i].Len-1))
+	return taskid.Plus(blocks[i].First, min(position, blocks[i].Len-1))
 }
 
 // endReservationLocked records that all attempts are in the journal, so that the next start needn't

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -103,7 +104,7 @@ func onSlowDisk(t *testing.T, change func(*tasks.Options), test func(*testing.T,
 	})
 }
 
-func (l *slowDiskLab) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (l *slowDiskLab) run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	l.starts[a.Index].Add(1)
 	if l.running.Add(1) > 2 {
 		l.crowded.Store(true)

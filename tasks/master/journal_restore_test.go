@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -26,7 +27,7 @@ type startCounter struct {
 
 // run returns a runner that takes d.
 func (c *startCounter) run(d time.Duration) runner {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		c.mu.Lock()
 		if c.starts == nil {
 			c.starts = map[tasks.ID]int{}
@@ -160,7 +161,7 @@ func TestRestartedWorkerLosesAttempts(t *testing.T) {
 // The agent may still have to find out whether the queue is its own.
 func TestRestoredTasksWaitForResume(t *testing.T) {
 	runs := 0
-	withJournals(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome { runs++; return succeeded() }, func(t *testing.T, b *cluster) {
+	withJournals(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome { runs++; return succeeded() }, func(t *testing.T, b *cluster) {
 		b.net.Cut(masterHost, b.workers["w1"].ip)
 		r := b.submit(cmd("once", tasks.On("w1")))
 		b.killMaster()
@@ -192,7 +193,7 @@ func TestRestoredTasksWaitForResume(t *testing.T) {
 
 // Ended tasks are available after a restart until their retention ends.
 func TestEndedTasksSurviveRestart(t *testing.T) {
-	withJournals(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	withJournals(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		fmt.Fprintf(a.Stdout, "out of %s\n", a.Task.Argv[0])
 		fmt.Fprintf(a.Stderr, "err of %s\n", a.Task.Argv[0])
 		if a.Task.Argv[0] == "bad" {
@@ -274,7 +275,7 @@ func (b *cluster) followed(id tasks.ID) string {
 }
 
 func TestMaxRetainedBoundsTasksOnDisk(t *testing.T) {
-	withJournals(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+	withJournals(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 		b.killMaster()
 		b.change = func(cfg *Config) { cfg.MaxRetained, cfg.MaxKept = 3, 2 }
 		b.restartMaster()
@@ -368,7 +369,7 @@ func TestOutputContinuesAfterRestart(t *testing.T) {
 			for i := range want {
 				want[i] = byte(i>>10) + byte(i)
 			}
-			withJournals(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			withJournals(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 				for _, part := range [][]byte{want[:c.before], want[c.before:]} {
 					for len(part) > 0 {
 						n, _ := a.Stdout.Write(part[:min(len(part), 10_000)])
@@ -473,7 +474,7 @@ func TestPoisonTaskFails(t *testing.T) {
 // Attempts after the second are delayed.
 func TestRepeatedAttemptsBackOff(t *testing.T) {
 	var at []time.Time
-	inBubble(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome {
 		at = append(at, time.Now())
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	}, func(t *testing.T, b *cluster) {

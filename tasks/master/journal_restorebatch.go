@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -31,7 +32,7 @@ type restoredBlock struct {
 func (rs *restore) readBlocks() {
 	for id, b := range rs.Records(record.KindBlock, tasks.ID{}) {
 		var rec record.Block
-		rs.m.ids.Past(id.Plus(blockTasks))
+		rs.m.ids.Past(taskid.Plus(id, blockTasks))
 		if err := record.Decode(b, &rec); err != nil {
 			rs.unreadable[id] = true
 			rs.lostBlock = id
@@ -154,7 +155,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	rs.resumePauses(b)
 
 	if n := len(blocks); n > 0 {
-		s.reservation.lastWritten = blocks[n-1].First.Plus(blocks[n-1].Len - 1)
+		s.reservation.lastWritten = taskid.Plus(blocks[n-1].First, blocks[n-1].Len-1)
 	}
 
 	restoreTask := rs.restoreTask
@@ -210,7 +211,7 @@ func (rs *restore) resumePauses(b *Batch) {
 	}
 
 	for _, block := range b.stored.item.Blocks {
-		for id, value := range rs.Records(record.KindEnd, block.First.Plus(-1)) {
+		for id, value := range rs.Records(record.KindEnd, taskid.Plus(block.First, -1)) {
 			if block.Compare(id) != 0 {
 				break
 			}
@@ -264,7 +265,7 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 		rs.m.cfg.Contents.Hold(&r.Inputs[i])
 	}
 
-	for id, value := range rs.Records(record.KindFiles, r.First.Plus(-1)) {
+	for id, value := range rs.Records(record.KindFiles, taskid.Plus(r.First, -1)) {
 		if r.Compare(id) != 0 {
 			break
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -150,7 +151,7 @@ func (rs *restore) holdFilesOfAside() {
 		}
 
 		keep(b.First, record.KindBlock)
-		for id, value := range rs.Records(record.KindEnd, b.First.Plus(-1)) {
+		for id, value := range rs.Records(record.KindEnd, taskid.Plus(b.First, -1)) {
 			if b.Compare(id) != 0 {
 				break
 			}

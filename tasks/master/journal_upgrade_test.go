@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -26,7 +27,7 @@ func TestJournalOfEarlierVersionIsRestored(t *testing.T) {
 	const before = "testdata/journal-05ffa6b"
 	var mu sync.Mutex
 	var ran []tasks.Task
-	r := runner(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	r := runner(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		mu.Lock()
 		defer mu.Unlock()
 		ran = append(ran, *a.Task)

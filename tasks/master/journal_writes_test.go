@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/harness/bounds"
@@ -273,7 +274,7 @@ func TestSubmitManyAcceptsAllOrNone(t *testing.T) {
 func TestFailedAttemptIsAckedOnceRetryIsOnDisk(t *testing.T) {
 	var starts atomic.Int32
 	withDelayedJournal(t, func(t *testing.T, b *cluster) {
-		w := b.add("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		w := b.add("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			if starts.Add(1) == 1 {
 				return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 			}

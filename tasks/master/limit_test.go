@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -29,7 +30,7 @@ type loggedRun struct {
 	start, end time.Time // end is zero while it runs
 }
 
-func (l *limitLog) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (l *limitLog) run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	words := strings.Fields(a.Task.Argv[0])
 	took, _ := time.ParseDuration(words[1])
 	if slices.Contains(words, "prepares") {
@@ -318,7 +319,7 @@ func TestSilentAttemptStopsCountingWhenItsTaskMayMove(t *testing.T) {
 
 func TestHedgedAttemptsCountUntilTheyHaveStopped(t *testing.T) {
 	var l limitLog
-	slowOnce := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	slowOnce := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] != "echo" {
 			return l.run(ctx, a)
 		}
@@ -328,7 +329,7 @@ func TestHedgedAttemptsCountUntilTheyHaveStopped(t *testing.T) {
 		if a.Index == 0 && a.N == 1 {
 			task.Argv = []string{"hedged 10m"}
 		}
-		return l.run(ctx, &tasks.Attempt{Task: &task})
+		return l.run(ctx, &execution.Attempt{Task: &task})
 	}
 
 	for limits, want := range map[string]int{"api=1": 4, "api=2": 5} {
@@ -420,7 +421,7 @@ func BenchmarkJobsBesideLimits(b *testing.B) {
 
 	for _, waiting := range []int{0, 100_000} {
 		c := newCluster(b, log.New(io.Discard, "", 0))
-		c.add("w1", func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() })
+		c.add("w1", func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() })
 
 		// The first job under each name uses up its rate.
 		submit := func(limits string) *Run {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -221,8 +222,8 @@ func (s *session) step() {
 	synctest.Wait()
 }
 
-func (s *session) info(n *fakeWorker, slots int) tasks.Worker {
-	return tasks.Worker{ID: n.id, Boot: "1", Name: n.name, Slots: slots, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}}
+func (s *session) info(n *fakeWorker, slots int) dispatch.Worker {
+	return dispatch.Worker{ID: n.id, Boot: "1", Name: n.name, Slots: slots, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}}
 }
 
 func (s *session) submit() {

@@ -6,6 +6,7 @@ import (
 	"github.com/google/btree"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/observe/history"
@@ -39,7 +40,7 @@ func newStore(cfg *Config) store {
 
 // addRun indexes r. Its tasks must already be in the store.
 func (s *store) addRun(r *Run) {
-	if len(r.tasks) != 1 || r.tasks[0].ID != r.id.Follow() {
+	if len(r.tasks) != 1 || r.tasks[0].ID != taskid.Follow(r.id) {
 		s.runs[r.id] = r
 	}
 }
@@ -49,7 +50,7 @@ func (s *store) run(id tasks.ID) *Run {
 	if r := s.runs[id]; r != nil {
 		return r
 	}
-	if t := s.tasks[id.Follow()]; t != nil && t.run.id == id && !t.run.Options.Ephemeral {
+	if t := s.tasks[taskid.Follow(id)]; t != nil && t.run.id == id && !t.run.Options.Ephemeral {
 		return t.run
 	}
 	return nil

@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestFollowerGetsAllOutputOfSecondAttempt(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.N == 1 {
 			fmt.Fprint(a.Stdout, "0123456789")
 			return stopped(ctx)
@@ -56,7 +58,7 @@ func TestFollowerGetsAllOutputOfSecondAttempt(t *testing.T) {
 }
 
 func TestCancelEndsTaskWithBlockedFollower(t *testing.T) {
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		for ctx.Err() == nil {
 			a.Stdout.Write(make([]byte, 64<<10))
 		}
@@ -80,7 +82,7 @@ func TestCancelEndsTaskWithBlockedFollower(t *testing.T) {
 
 // Tasks do not wait for a muted follower, whether or not it reads.
 func TestMutedFollowerNeverBlocks(t *testing.T) {
-	inBubble(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Stdout.Write(make([]byte, 4*wire.Window))
 		return succeeded()
 	}, func(t *testing.T, b *cluster) {
@@ -107,7 +109,7 @@ func TestMutedFollowerNeverBlocks(t *testing.T) {
 }
 
 func TestRecallsAreBounded(t *testing.T) {
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "short" {
 			return succeeded()
 		}
@@ -115,14 +117,14 @@ func TestRecallsAreBounded(t *testing.T) {
 		return succeeded()
 	}, func(t *testing.T, b *cluster) {
 		b.net.SetDelay(time.Millisecond)
-		w2 := b.add("w2", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return stopped(ctx) })
+		w2 := b.add("w2", func(ctx context.Context, a *execution.Attempt) tasks.Outcome { return stopped(ctx) })
 		other := b.newHub(nodeID("n"), "n", "10.0.0.101", wire.Config{})
 		defer other.Close()
 		l, err := other.Connect(t.Context(), w2.id)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids, _ := tasks.NewIDs(nodeID("n"))
+		ids, _ := taskid.NewGenerator(nodeID("n"))
 		spec := wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}})
 		for range 20 { // another master keeps w2 busy
 			l.SendOffer(&wire.Offer{Key: wire.Key{Task: ids.Next(), N: 1}, Slots: 1, Spec: spec})
@@ -149,7 +151,7 @@ func TestRecallsAreBounded(t *testing.T) {
 }
 
 func TestTaskMovesIfWorkerFailsDuringFetch(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := succeeded()
 		if a.N == 1 {
 			o.Outputs = []tasks.OutputFile{{Name: "f", Content: tasks.Content{Blob: fmt.Sprintf("%064d", 1), Size: 1}}}
@@ -173,7 +175,7 @@ func TestTaskMovesIfWorkerFailsDuringFetch(t *testing.T) {
 }
 
 func TestCancelDuringSharedDial(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 		b.net.SetDelay(10 * time.Millisecond)
 		r1 := b.submit(cmd("x", tasks.On("w1", "w2"), func(o *tasks.Options) { o.Slots = 2 }))
 		r2 := b.submit(cmd("y", tasks.On("w1")))
@@ -188,7 +190,7 @@ func TestCancelDuringSharedDial(t *testing.T) {
 
 func TestQueuedAttemptsOfLostMasterDoNotStart(t *testing.T) {
 	var starts atomic.Int32
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		starts.Add(1)
 		time.Sleep(20 * time.Second)
 		return succeeded()
@@ -198,7 +200,7 @@ func TestQueuedAttemptsOfLostMasterDoNotStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids, _ := tasks.NewIDs(nodeID("m"))
+		ids, _ := taskid.NewGenerator(nodeID("m"))
 		spec := wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}})
 		for range 6 { // as prefetched
 			l.SendOffer(&wire.Offer{Key: wire.Key{Task: ids.Next(), N: 1}, Slots: 1, Spec: spec})
@@ -213,7 +215,7 @@ func TestQueuedAttemptsOfLostMasterDoNotStart(t *testing.T) {
 }
 
 func TestLostAttemptIsNotReattached(t *testing.T) {
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		<-ctx.Done()
 		time.Sleep(5 * time.Second) // the grace that a process has after SIGTERM
 		return stopped(ctx)
@@ -236,7 +238,7 @@ func TestLostAttemptIsNotReattached(t *testing.T) {
 func TestResultFollowsOutput(t *testing.T) {
 	t.Parallel()
 	for range suite.Size(50, 300) {
-		inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Stdout.Write(make([]byte, 250<<10))
 			time.Sleep(100 * time.Millisecond)
 			return succeeded()
@@ -260,7 +262,7 @@ func TestResultFollowsOutput(t *testing.T) {
 
 // A node can only report on the attempts that it was sent.
 func TestMessagesOfOtherWorkersAreIgnored(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Hour)
 		o := succeeded()
 		o.Value, o.Encoding = []byte(`"mine"`), tasks.JSON
@@ -331,7 +333,7 @@ func TestFollowerFinishesOutputOfLostAttempt(t *testing.T) {
 		}()
 		more := make(chan struct{})
 		for i := range 2 {
-			b.add(fmt.Sprintf("w%d", i+1), func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			b.add(fmt.Sprintf("w%d", i+1), func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 				if a.N == 1 {
 					io.WriteString(a.Stdout, "first")
 					<-more
@@ -512,7 +514,7 @@ func TestDropReturnsOnceOnDisk(t *testing.T) {
 func TestLateResultIsAckedOnceNextAttemptIsOnDisk(t *testing.T) {
 	withDelayedJournal(t, func(t *testing.T, b *cluster) {
 		defer func() { b.delayed.flush() }()
-		w1 := b.add("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		w1 := b.add("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(5 * time.Second)
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		})
@@ -523,7 +525,7 @@ func TestLateResultIsAckedOnceNextAttemptIsOnDisk(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		b.net.Cut(masterHost, w1.ip)
-		b.add("w2", func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome { return stopped(ctx) })
+		b.add("w2", func(ctx context.Context, _ *execution.Attempt) tasks.Outcome { return stopped(ctx) })
 		time.Sleep(8 * time.Second) // the attempt is lost, and the next one is written to the disk
 		b.net.Heal(masterHost, w1.ip)
 		if _, err := w1.hub.Connect(t.Context(), nodeID("m")); err != nil {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -20,7 +22,7 @@ func newLargeCluster(b *testing.B, n int) (cluster *cluster, open func()) {
 	b.Helper()
 	cluster = newCluster(b, log.New(io.Discard, "", 0))
 	gate := make(chan struct{})
-	run := func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+	run := func(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 		select {
 		case <-gate:
 		case <-ctx.Done():
@@ -125,8 +127,8 @@ func (noLinks) Connect(ctx context.Context, _ string) (*wire.Link, error) {
 }
 
 // described returns the i-th of many workers.
-func described(i int, gpu string) tasks.Worker {
-	return tasks.Worker{
+func described(i int, gpu string) dispatch.Worker {
+	return dispatch.Worker{
 		ID: fmt.Sprintf("%026d", i), Boot: "1", Name: fmt.Sprintf("node-%05d", i), Roles: []string{"worker"}, Slots: 2,
 		Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command, tasks.Function}, Functions: []string{"f"},
 		Data:  fmt.Appendf(nil, `{"gpu":%q,"rack":"r%d","ssd":%t,"labels":{"zone":"z%d"}}`, gpu, i%40, i%2 == 0, i%4),
@@ -161,7 +163,7 @@ func BenchmarkSubmitWhere(b *testing.B) {
 		b.Run("again/changed="+change, func(b *testing.B) {
 			m := newOfflineMaster(b, workers)
 			submit(b, m, where(0))
-			ws := [2]tasks.Worker{described(0, "a100"), described(0, "a100")}
+			ws := [2]dispatch.Worker{described(0, "a100"), described(0, "a100")}
 			switch change {
 			case "busy":
 				ws[1].Busy = 1

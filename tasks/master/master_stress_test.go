@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -26,7 +27,7 @@ type stressLog struct {
 
 // run runs a task as its argv says: a name, the milliseconds that it takes, the bytes that it writes,
 // and how many of its first attempts fail.
-func (l *stressLog) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (l *stressLog) run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	name := a.Task.Argv[0]
 	l.mu.Lock()
 	l.starts[name]++

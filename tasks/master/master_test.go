@@ -15,11 +15,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 )
 
 func TestTaskRunsAndReturnsResult(t *testing.T) {
-	inBubble(t, 2, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		fmt.Fprint(a.Stdout, "out ")
 		fmt.Fprint(a.Stderr, "err ")
 		o := succeeded()
@@ -39,7 +40,7 @@ func TestTaskRunsAndReturnsResult(t *testing.T) {
 
 func TestTasksWaitForFreeSlot(t *testing.T) {
 	var running, peak atomic.Int32
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		n := running.Add(1)
 		defer running.Add(-1)
 		for p := peak.Load(); n > p && !peak.CompareAndSwap(p, n); p = peak.Load() {
@@ -67,7 +68,7 @@ func TestTasksWaitForFreeSlot(t *testing.T) {
 }
 
 func TestTasksLeaveKilledWorkerWithinASecond(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.N == 1 {
 			fmt.Fprintln(a.Stdout, "half")
 			return stopped(ctx)
@@ -91,7 +92,7 @@ func TestTasksLeaveKilledWorkerWithinASecond(t *testing.T) {
 }
 
 func TestSilentWorkerLosesTasksAfterLease(t *testing.T) {
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.N == 1 {
 			return stopped(ctx)
 		}
@@ -112,7 +113,7 @@ func TestSilentWorkerLosesTasksAfterLease(t *testing.T) {
 func TestConnectionResetLosesNothing(t *testing.T) {
 	var starts atomic.Int32
 	const lines = 3000
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		starts.Add(1)
 		for i := range lines {
 			fmt.Fprintf(a.Stdout, "%d %s\n", i, strings.Repeat("x", 500))
@@ -160,7 +161,7 @@ func TestConnectionResetLosesNothing(t *testing.T) {
 
 func TestAtMostOnceTaskIsNeverStartedTwice(t *testing.T) {
 	var starts atomic.Int32
-	inBubble(t, 2, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 2, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		starts.Add(1)
 		return stopped(ctx)
 	}, func(t *testing.T, b *cluster) {
@@ -178,7 +179,7 @@ func TestFailedTaskIsRetriedOnlyOnRequest(t *testing.T) {
 	for _, retry := range []int{0, 2} {
 		t.Run(fmt.Sprintf("retry=%d", retry), func(t *testing.T) {
 			var starts atomic.Int32
-			inBubble(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome {
+			inBubble(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome {
 				starts.Add(1)
 				return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 			}, func(t *testing.T, b *cluster) {
@@ -208,7 +209,7 @@ func TestTargetSelectsWorkers(t *testing.T) {
 		{"as many as there are", tasks.Target{N: 7}, "w1 w2 w3"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inBubble(t, 3, func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+			inBubble(t, 3, func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 				var names []string
 				for _, r := range b.wait(b.submit(cmd("x", c.target))) {
 					if r.State != tasks.StateDone {
@@ -225,7 +226,7 @@ func TestTargetSelectsWorkers(t *testing.T) {
 }
 
 func TestTasksForNWorkersUseDifferentOnes(t *testing.T) {
-	inBubble(t, 3, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 3, func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Second)
 		return succeeded()
 	}, func(t *testing.T, b *cluster) {
@@ -270,7 +271,7 @@ func TestSubmitWaitsForFirstWorker(t *testing.T) {
 		defer wg.Wait()
 		wg.Go(func() {
 			time.Sleep(5 * time.Second)
-			b.add("w1", func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() })
+			b.add("w1", func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() })
 		})
 		if r := b.wait(b.submit(cmd("x", tasks.Any())))[0]; r.Worker != "w1" {
 			t.Errorf("result %+v, want done by w1, which came later", r)
@@ -279,7 +280,7 @@ func TestSubmitWaitsForFirstWorker(t *testing.T) {
 }
 
 func TestUnreachableNamedWorkerIsReported(t *testing.T) {
-	inBubble(t, 2, func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+	inBubble(t, 2, func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 		b.kill("w1")
 		start := time.Now()
 		rs := b.wait(b.submit(cmd("x", tasks.On("w1", "w2"))))
@@ -297,7 +298,7 @@ func TestUnreachableNamedWorkerIsReported(t *testing.T) {
 
 func TestCancelEndsQueuedAndRunningTasks(t *testing.T) {
 	var stops atomic.Int32
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := stopped(ctx)
 		var why *tasks.StopError
 		if errors.As(context.Cause(ctx), &why) && why.Reason == tasks.StopInterrupt {
@@ -326,7 +327,7 @@ func TestCancelEndsQueuedAndRunningTasks(t *testing.T) {
 
 func TestBlockedFollowerBlocksOnlyItsTask(t *testing.T) {
 	var wrote atomic.Int64
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "quick" {
 			return succeeded()
 		}
@@ -369,7 +370,7 @@ func TestBlockedFollowerBlocksOnlyItsTask(t *testing.T) {
 }
 
 func TestOutputWithoutFollowerNeverBlocks(t *testing.T) {
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		for range 160 {
 			a.Stdout.Write(make([]byte, 64<<10))
 		}
@@ -384,7 +385,7 @@ func TestOutputWithoutFollowerNeverBlocks(t *testing.T) {
 func TestHigherPriorityGoesFirst(t *testing.T) {
 	var mu sync.Mutex
 	var order []string
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		mu.Lock()
 		order = append(order, a.Task.Argv[0])
 		mu.Unlock()
@@ -409,7 +410,7 @@ func TestHigherPriorityGoesFirst(t *testing.T) {
 }
 
 func TestIdleWorkerGetsRecalledTasks(t *testing.T) {
-	inBubble(t, 1, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "short" {
 			return succeeded()
 		}
@@ -425,7 +426,7 @@ func TestIdleWorkerGetsRecalledTasks(t *testing.T) {
 			runs = append(runs, b.submit(cmd("long", tasks.Any())))
 		}
 		synctest.Wait()
-		b.add("w2", func(context.Context, *tasks.Attempt) tasks.Outcome {
+		b.add("w2", func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(10 * time.Second)
 			return succeeded()
 		})
@@ -442,7 +443,7 @@ func TestIdleWorkerGetsRecalledTasks(t *testing.T) {
 }
 
 func TestUnavailableWorkerNeedsForce(t *testing.T) {
-	inBubble(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+	inBubble(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 		info := b.workers["w1"].info()
 		info.Available = false
 		b.m.Update(info)
@@ -459,7 +460,7 @@ func TestUnavailableWorkerNeedsForce(t *testing.T) {
 }
 
 func TestMaxKeptBoundsEndedTasks(t *testing.T) {
-	inBubble(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+	inBubble(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 		b.m.cfg.MaxKept = 3
 		var runs []*Run
 		for range 5 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
@@ -196,11 +197,11 @@ func (f *Follower) loadPast(block retention.Block) {
 	var read []*task
 	ended, err := record.Ended(m.cfg.Journal, block.Span)
 	for size := int64(0); n < block.Len && size < maxPastBytes; n++ {
-		if ended[block.First.Plus(n)] != block.Loaded {
+		if ended[taskid.Plus(block.First, n)] != block.Loaded {
 			continue
 		}
 
-		r, number, readErr := m.archive.Task(block.First.Plus(n))
+		r, number, readErr := m.archive.Task(taskid.Plus(block.First, n))
 		if readErr != nil {
 			err = cmp.Or(err, readErr)
 			continue

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // A follower that comes late gets the lines in their order, also after a restart of the master.
 func TestLateFollowersGetOutputInOrder(t *testing.T) {
-	withJournals(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	withJournals(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		for i := range 4 {
 			fmt.Fprintf(a.Stdout, "step %d\n", i)
 			time.Sleep(time.Second)

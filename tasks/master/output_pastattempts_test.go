@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -30,7 +32,7 @@ func (b *cluster) outputOfAttempt(id tasks.ID, n uint32) (text string, cut int64
 }
 
 // failsFirst prints the number of its attempt on both streams. The first attempt fails, and others take a minute.
-func failsFirst(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func failsFirst(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	fmt.Fprintf(a.Stderr, "err %d\n", a.N)
 	time.Sleep(time.Second)
 	fmt.Fprintf(a.Stdout, "out %d\n", a.N)
@@ -91,7 +93,7 @@ func TestOutputOfEachAttemptSurvivesRestarts(t *testing.T) {
 
 func TestOlderPastOutputsAreShortened(t *testing.T) {
 	const size = 900 << 10
-	r := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	r := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		fmt.Fprintf(a.Stdout, "begin%send %d", strings.Repeat(".", size-10), a.N)
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	}
@@ -109,7 +111,7 @@ func TestOlderPastOutputsAreShortened(t *testing.T) {
 }
 
 func TestOnlyListedAttemptsKeepOutput(t *testing.T) {
-	r := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	r := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		io.WriteString(a.Stdout, "x")
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	}
@@ -138,7 +140,7 @@ func TestPastOutputsGoWithTheirRun(t *testing.T) {
 		}
 
 		id := b.wait(b.submit(cmd("x", tasks.Any(), withRetry)))[0].ID
-		leftByOlderRelease := id.Plus(1000)
+		leftByOlderRelease := taskid.Plus(id, 1000)
 		b.m.write(journal.Record{Kind: record.KindPastOutputs, ID: leftByOlderRelease, Value: record.Encode(pastOutputs{{N: 1}})})
 		b.m.syncJournal()
 

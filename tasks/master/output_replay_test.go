@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 
@@ -16,7 +17,7 @@ func TestWorkerReplaysAllOutputToRestartedMaster(t *testing.T) {
 	want := make([]byte, 5_000_000)
 	rand.NewChaCha8([32]byte{}).Read(want)
 
-	write := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	write := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Stdout.Write(want[:2_000_000])
 		time.Sleep(10 * time.Second)
 		a.Stdout.Write(want[2_000_000:])

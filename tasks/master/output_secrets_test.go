@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestSecretIsMaskedInErrorsButNotInResult(t *testing.T) {
-	leak := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	leak := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		token := a.Task.Env["TOKEN"]
 		io.WriteString(a.Stdout, token)
 		io.WriteString(a.Stderr, token+" expires")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
@@ -100,7 +101,7 @@ var longText = sync.OnceValue(func() (text []byte) {
 
 // withLongOutput runs a test whose tasks write half of longText at once, and the rest after 10 s. "flaky" fails once.
 func withLongOutput(t *testing.T, test func(*testing.T, *cluster, *outputDisk)) {
-	run := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		half := len(longText()) / 2
 		a.Stdout.Write(longText()[:half])
 		time.Sleep(10 * time.Second)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
 )
@@ -20,7 +21,7 @@ const laptopRate = 12_500_000
 // printer is a program that prints until it is stopped.
 type printer struct{ written atomic.Int64 }
 
-func (p *printer) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (p *printer) run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	piece := make([]byte, 32<<10)
 	for ctx.Err() == nil {
 		a.Stdout.Write(piece)
@@ -60,7 +61,7 @@ func (b *cluster) windowGrowth() uint64 {
 func TestOutputFillsLongLink(t *testing.T) {
 	want := make([]byte, 5_000_000)
 	rand.NewChaCha8([32]byte{}).Read(want)
-	write := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	write := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Stdout.Write(want)
 		return succeeded()
 	}
@@ -152,7 +153,7 @@ func TestWidenedWindowOutlastsItsLink(t *testing.T) {
 
 func TestWindowsOfAllAttemptsShareOneLimit(t *testing.T) {
 	const attempts = 60
-	burst := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	burst := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Stdout.Write(make([]byte, 2<<20))
 		<-ctx.Done()
 		return succeeded()

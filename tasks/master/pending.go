@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/timetable"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A run is pending while it waits for other jobs (pending_jobwait.go), for its start time, or for
@@ -168,7 +169,7 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 		st.saveLocked()
 		r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
 	default:
-		r.beginHaltLocked(tasks.CauseNotStarted, tasks.NotStartedPrefix+err.Error())
+		r.beginHaltLocked(tasks.CauseNotStarted, phrase.NotStartedPrefix+err.Error())
 		r.cancelLocked(tasks.StopCancel)
 	}
 }

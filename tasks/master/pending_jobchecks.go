@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // conditions validates the jobs that a submission depends on, and reads their states. The jobs may
@@ -60,9 +62,9 @@ func (s *Summary) checkSuccess(id tasks.ID) error {
 	case s.Found || s.Search && s.Open():
 		return nil
 	case bad > 0 && s.Open():
-		return fmt.Errorf("%s, which is still running, but in which %d %s didn't succeed", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+		return fmt.Errorf("%s, which is still running, but in which %d %s didn't succeed", id.Short(), bad, phrase.Plural(bad, "task", "tasks"))
 	case bad > 0:
-		return fmt.Errorf("%s, in which %d %s didn't succeed", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+		return fmt.Errorf("%s, in which %d %s didn't succeed", id.Short(), bad, phrase.Plural(bad, "task", "tasks"))
 	case s.Interrupted:
 		return fmt.Errorf("%s, which was interrupted", id.Short())
 	}
@@ -237,7 +239,7 @@ func (cn *conditions) watchInMemory(id tasks.ID) (Summary, <-chan struct{}) {
 	defer m.mu.Unlock()
 
 	if r := m.store.run(id); r != nil && r.ended < r.count && !m.retention.IsRetried(id) {
-		return Summary{Counts: r.set.counts(r), Search: r.Options.Search() != nil}, r.taskEnded.listen()
+		return Summary{Counts: r.set.counts(r), Search: dispatch.Search(r.Options) != nil}, r.taskEnded.listen()
 	}
 	if t := m.tasks[id]; t != nil && !t.state().Final() {
 		return Summary{Counts: Counts{Queued: 1}}, cn.taskBells.of(id).listen()

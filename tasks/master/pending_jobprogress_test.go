@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -79,7 +80,7 @@ func TestWaiterOfATaskSleepsUntilThatTaskEnds(t *testing.T) {
 		loaded := batch.stored.item.Blocks[0].First
 		b.m.mu.Unlock()
 		woken := map[tasks.ID]<-chan struct{}{}
-		for _, id := range []tasks.ID{loaded, loaded.Plus(1), unloaded} {
+		for _, id := range []tasks.ID{loaded, taskid.Plus(loaded, 1), unloaded} {
 			_, changed, _ := b.m.conditions.watchJob(t.Context(), id)
 			woken[id] = changed
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
@@ -147,7 +148,7 @@ const maxLabelLength = 40
 
 // label returns the name of a job, or else its command. It is empty if the summary has neither.
 func (s *Summary) label() string {
-	return tasks.Shorten(cmp.Or(s.Name, s.Line), maxLabelLength)
+	return phrase.Shorten(cmp.Or(s.Name, s.Line), maxLabelLength)
 }
 
 // awaitsFirstAnswerLocked reports whether r depends on a job whose state it hasn't learned yet.

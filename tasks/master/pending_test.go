@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -29,7 +32,7 @@ type started struct {
 	at      time.Time
 }
 
-func (s *starts) run(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func (s *starts) run(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	s.mu.Lock()
 	s.list = append(s.list, started{a.ID, a.Run, a.Node, time.Now()})
 	s.mu.Unlock()
@@ -131,7 +134,7 @@ func TestJobAfterFailureIsCancelledWithReason(t *testing.T) {
 		if sum := b.summary(batch.ID()); sum.Cancelled != 30*blockTasks || len(s.all()) != 3 {
 			t.Errorf("the batch after the cancelled job has %+v; %d tasks have started, want 3", sum.Counts, len(s.all()))
 		}
-		if _, err := b.m.Submit(t.Context(), cmd("x", tasks.Any(), starting(tasks.Start{After: []tasks.ID{first.Plus(1 << 30)}}))); !errors.Is(err, tasks.ErrBadOptions) {
+		if _, err := b.m.Submit(t.Context(), cmd("x", tasks.Any(), starting(tasks.Start{After: []tasks.ID{taskid.Plus(first, 1<<30)}}))); !errors.Is(err, tasks.ErrBadOptions) {
 			t.Errorf("a job after an unknown one: %v", err)
 		}
 	})
@@ -397,14 +400,14 @@ func TestBatchKeepsReasonOfCancellationThroughRestart(t *testing.T) {
 		time.Sleep(time.Second)
 		b.killMaster()
 		b.restartMaster()
-		if _, rs, err := b.m.Overview(batch.ID()); len(rs) != 2 || !strings.HasPrefix(rs[1].Text, tasks.NotStartedPrefix) || !rs[1].Cause.Is(tasks.CauseNotStarted) {
+		if _, rs, err := b.m.Overview(batch.ID()); len(rs) != 2 || !strings.HasPrefix(rs[1].Text, phrase.NotStartedPrefix) || !rs[1].Cause.Is(tasks.CauseNotStarted) {
 			t.Errorf("its tasks are %+v, %v; want the reason", rs, err)
 		}
 	})
 }
 
 func TestRestoredRunHaltsRunningTasks(t *testing.T) {
-	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Node == "w1" {
 			time.Sleep(10 * time.Second)
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/inherited"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -56,7 +57,7 @@ func dropInlineContents(t *tasks.Task) {
 func digestOf(cs []*tasks.Content) uint16 {
 	var sum uint32
 	for _, c := range cs {
-		if c.Size != tasks.StreamSize {
+		if c.Size != execution.StreamSize {
 			sum = crc32.Update(sum, crc32.IEEETable, []byte(c.Blob))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	running "github.com/scagent/scagent/tasks/worker"
 )
@@ -56,7 +57,7 @@ func (b *cluster) addWithCache(name string, r runner, change ...func(*running.Co
 }
 
 // readAndWork opens the input of a task, and then takes a second.
-func readAndWork(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func readAndWork(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	r, err := a.Open(ctx, &a.Task.Inputs[0].Content)
 	if err != nil {
 		return tasks.Outcome{Code: tasks.Internal, Text: err.Error()}
@@ -76,7 +77,7 @@ func withInput(digit byte) tasks.Submission {
 
 // withOutputs returns a runner whose tasks make n files of a size.
 func withOutputs(n int, size int64) runner {
-	return func(context.Context, *tasks.Attempt) (o tasks.Outcome) {
+	return func(context.Context, *execution.Attempt) (o tasks.Outcome) {
 		for i := range n {
 			o.Outputs = append(o.Outputs, tasks.OutputFile{Name: fmt.Sprint(i), Content: tasks.Content{Blob: hash('1'), Size: size}})
 		}
@@ -155,7 +156,7 @@ func TestSlowLinkBoundsResultsAtWorker(t *testing.T) {
 	var waiting, most atomic.Int32
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		b.restartWithSlowFetch(func() { waiting.Add(-1) })
-		b.addWithCache("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithCache("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(100 * time.Millisecond)
 			most.Store(max(most.Load(), waiting.Add(1)))
 			return withOutputs(1, 100<<20)(ctx, a)

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -127,13 +128,13 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 		p = a.beginPreparation(l)
 		a.setStarting(true)
 	}
-	p.step = tasks.Line(report.Step)
+	p.step = phrase.Line(report.Step)
 	p.since = since
 	p.Prospect = report.Prospect
 
-	if strings.HasPrefix(p.step, tasks.WholeSnapshotStep) {
+	if strings.HasPrefix(p.step, phrase.WholeSnapshotStep) {
 		const remedy = "; note: with /dev/fuse, it would download only the files that its tasks read"
-		a.t.run.noticeLocked(tasks.WholeSnapshotStep, a.worker().Info.Name+" "+p.step+remedy)
+		a.t.run.noticeLocked(phrase.WholeSnapshotStep, a.worker().Info.Name+" "+p.step+remedy)
 	}
 }
 
@@ -318,7 +319,7 @@ func (f *Follower) noticePreparationLocked(text string) {
 
 	progress := &tasks.Progress{Code: tasks.ProgressPreparation, Detail: text}
 	f.notices = slices.DeleteFunc(f.notices, func(n notice) bool { return n.progress.Is(progress.Code) })
-	f.notices = append(f.notices, notice{text: tasks.PreparingText + text, progress: progress})
+	f.notices = append(f.notices, notice{text: phrase.PreparingText + text, progress: progress})
 	f.changed.ring()
 }
 
@@ -344,7 +345,7 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 	}
 	if text != "" || shown {
 		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: text}
-		f.notices = append(f.notices, notice{text: tasks.ProgressText + text, progress: progress})
+		f.notices = append(f.notices, notice{text: phrase.ProgressText + text, progress: progress})
 		f.changed.ring()
 	}
 

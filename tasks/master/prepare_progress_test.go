@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // addWithSetups adds a worker that runs setups. change may alter what the master knows of it.
-func (b *cluster) addWithSetups(name string, r runner, change ...func(*tasks.Worker)) {
+func (b *cluster) addWithSetups(name string, r runner, change ...func(*dispatch.Worker)) {
 	info := b.add(name, r).info()
 	info.Setups = true
 	for _, f := range change {
@@ -33,7 +36,7 @@ func withSetup(line string, target tasks.Target, change ...func(*tasks.Options))
 
 // prepareAndRun returns a runner whose setup and program take the given times.
 func prepareAndRun(setup, program time.Duration) runner {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		for _, part := range []struct {
 			step string
 			took time.Duration
@@ -53,7 +56,7 @@ func withinAMinute(o *tasks.Options) { o.Timeout = time.Minute }
 
 func TestTimeoutStartsAfterPreparation(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
-		b.addWithSetups("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			if a.Timeout != time.Minute {
 				t.Errorf("Attempt.Timeout = %v, want 1m", a.Timeout)
 			}
@@ -118,7 +121,7 @@ func TestFollowersGetNoticesAboutPreparation(t *testing.T) {
 
 		var want []string
 		for _, text := range []string{"w1 sets up, 1 s", "w1 sets up, 2 s", ""} {
-			want = append(want, tasks.PreparingText+text)
+			want = append(want, phrase.PreparingText+text)
 		}
 		if !slices.Equal(got.notices, want) {
 			t.Errorf("the notices are %q, want %q", got.notices, want)
@@ -206,19 +209,19 @@ func TestWorkersMatchBySetupAndImage(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup  *tasks.Setup
 		image  *tasks.Image
-		worker tasks.Worker
+		worker dispatch.Worker
 		want   string // empty: it matches
 	}{
-		"setup":             {setup, nil, tasks.Worker{Setups: true}, ""},
-		"second variant":    {setup, image, tasks.Worker{Setups: true, Images: "linux/arm64", OnlyImages: true}, ""},
-		"no namespaces":     {nil, image, tasks.Worker{Setups: true, NoImages: "no namespaces"}, "not running images (no namespaces)"},
-		"other platform":    {nil, image, tasks.Worker{Images: "linux/arm"}, "on linux/arm (the image is for linux/amd64, linux/arm64)"},
-		"only images":       {setup, nil, tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true}, onlyImages},
-		"plain, only image": {nil, nil, tasks.Worker{Images: "linux/amd64", OnlyImages: true}, onlyImages},
+		"setup":             {setup, nil, dispatch.Worker{Setups: true}, ""},
+		"second variant":    {setup, image, dispatch.Worker{Setups: true, Images: "linux/arm64", OnlyImages: true}, ""},
+		"no namespaces":     {nil, image, dispatch.Worker{Setups: true, NoImages: "no namespaces"}, "not running images (no namespaces)"},
+		"other platform":    {nil, image, dispatch.Worker{Images: "linux/arm"}, "on linux/arm (the image is for linux/amd64, linux/arm64)"},
+		"only images":       {setup, nil, dispatch.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true}, onlyImages},
+		"plain, only image": {nil, nil, dispatch.Worker{Images: "linux/amd64", OnlyImages: true}, onlyImages},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
-				b.addWithSetups("w1", nil, func(w *tasks.Worker) {
+				b.addWithSetups("w1", nil, func(w *dispatch.Worker) {
 					w.Setups = c.worker.Setups
 					w.Images = c.worker.Images
 					w.NoImages = c.worker.NoImages
@@ -251,7 +254,7 @@ func TestBatchWithSetupSkipsOlderWorkers(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		b.addWithSetups("w1", prepareAndRun(0, time.Second))
 		b.add("w2", prepareAndRun(0, time.Second))
-		b.addWithSetups("w3", prepareAndRun(0, time.Second), func(w *tasks.Worker) { *w = tasks.Worker{ID: w.ID, Name: w.Name, Slots: 2, Available: true} })
+		b.addWithSetups("w3", prepareAndRun(0, time.Second), func(w *dispatch.Worker) { *w = dispatch.Worker{ID: w.ID, Name: w.Name, Slots: 2, Available: true} })
 
 		for _, r := range b.followSetups(10, "make").results {
 			if r.Worker != "w1" {
@@ -318,14 +321,14 @@ func TestStoredBatchKeepsEnvironmentAndHoldsLayers(t *testing.T) {
 		b.restartMaster()
 
 		ran := make(chan struct{})
-		b.addWithSetups("w1", func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			defer close(ran)
 			isSame := reflect.DeepEqual(a.Task.Setup, s.Task.Setup) && reflect.DeepEqual(a.Task.Image, s.Task.Image)
 			if !isSame || holds.Load() < 1 {
 				t.Errorf("the task has %+v and %+v, and %d holds on its layer", a.Task.Setup, a.Task.Image, holds.Load())
 			}
 			return succeeded()
-		}, func(w *tasks.Worker) { w.Images = "linux/amd64" })
+		}, func(w *dispatch.Worker) { w.Images = "linux/amd64" })
 
 		select {
 		case <-ran:

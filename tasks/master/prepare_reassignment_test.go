@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	running "github.com/scagent/scagent/tasks/worker"
 )
@@ -57,7 +58,7 @@ func (b *cluster) addPaced(name string, takes time.Duration, r runner) *pacedCac
 
 // readThen returns a runner that opens the first input, counts its start, and then runs for a time.
 func readThen(runs time.Duration, starts *atomic.Int32) runner {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if _, err := a.Open(ctx, &a.Task.Inputs[0].Content); err != nil {
 			return tasks.Outcome{Code: tasks.Cancelled, Text: err.Error()}
 		}
@@ -209,7 +210,7 @@ func TestLateMoveLeavesProgramRunning(t *testing.T) {
 
 func TestTaskLeavesHangingSetupForReadyWorker(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
-		b.addWithSetups("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Entering(tasks.PhaseSetup)
 			return prepareAndRun(time.Hour, 0)(ctx, a)
 		})
@@ -232,7 +233,7 @@ func TestTaskLeavesHangingSetupForReadyWorker(t *testing.T) {
 func TestInputsDuringAStepAreTheirOwnPhase(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		c := new(slowCache)
-		r := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		r := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Entering(tasks.PhaseSetup)
 			a.Preparing("copies the files of the setup")
 			return readAndWork(ctx, a)
@@ -256,7 +257,7 @@ func TestInputsDuringAStepAreTheirOwnPhase(t *testing.T) {
 
 func TestFunctionGetsWholeTimeoutAfterItsArguments(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
-		b.addPaced("w1", 5*time.Minute, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addPaced("w1", 5*time.Minute, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			_, err := a.Open(ctx, a.Task.Content)
 			if deadline, _ := ctx.Deadline(); err != nil || time.Until(deadline) != time.Minute {
 				t.Errorf("Open = %v, and %v are left; want nil and 1m", err, time.Until(deadline))

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -150,7 +151,7 @@ func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	}
 	failure.code = o.Code
 	failure.cause = o.Cause
-	failure.text = tasks.Line(o.Text)
+	failure.text = phrase.Line(o.Text)
 
 	if buffered := a.dropPreparation(); len(buffered) > 0 {
 		failure.output = buffered
@@ -216,7 +217,7 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	if cause.FailedOtherwiseOn != "" {
 		names += "; with another error on " + cause.FailedOtherwiseOn
 	}
-	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, names, tasks.NoWorkerLeftText)
+	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, names, phrase.NoWorkerLeftText)
 	o.Cause = &cause
 	t.end(tasks.StateFailed, &o)
 }
@@ -262,7 +263,7 @@ func (a *attempt) noteMissingModule(o *tasks.Outcome) {
 	t.run.m.sched.Lacks(a.seat)
 
 	if a.hasOtherWorker(schedule.Unable) {
-		text := fmt.Sprintf("%s won't get any more calls of %s: %s", w.Info.Name, *t.Program, tasks.Line(o.Text))
+		text := fmt.Sprintf("%s won't get any more calls of %s: %s", w.Info.Name, *t.Program, phrase.Line(o.Text))
 		t.run.noticeLocked("module "+w.ID+o.Text, text)
 	}
 }

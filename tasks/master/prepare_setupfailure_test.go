@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 
@@ -26,7 +27,7 @@ type brokenSetup struct {
 	waiting  atomic.Int32
 }
 
-func (s *brokenSetup) run(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func (s *brokenSetup) run(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	s.attempts.Add(1)
 	builds := s.waiting.Add(1) == 1
 	defer s.waiting.Add(-1)
@@ -116,7 +117,7 @@ func TestRunEndsIfAllSetupsFail(t *testing.T) {
 func TestDifferentOutputsOfFailedSetupsAreAllShown(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		for _, name := range []string{"w1", "w2"} {
-			b.addWithSetups(name, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			b.addWithSetups(name, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 				a.Preparing("sets up")
 				fmt.Fprintf(a.Stderr, "resolving\n%s is broken\n", name)
 				return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: "setup failed"}
@@ -132,7 +133,7 @@ func TestDifferentOutputsOfFailedSetupsAreAllShown(t *testing.T) {
 func TestFailedSetupIsBlamedOnlyOnWorkersWithThatError(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		for name, text := range map[string]string{"w1": "exit 1", "w2": "exit 1", "w3": "exit 127"} {
-			b.addWithSetups(name, func(context.Context, *tasks.Attempt) tasks.Outcome {
+			b.addWithSetups(name, func(context.Context, *execution.Attempt) tasks.Outcome {
 				return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: text}
 			})
 		}
@@ -259,7 +260,7 @@ func TestRunWaitsAWhileForItsOnlyGoodWorker(t *testing.T) {
 func TestOutputDuringPreparationReachesFollowers(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		texts := map[string]string{"short": "", "beyond the window": strings.Repeat("x", 300<<10)}
-		b.addWithSetups("w1", func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Preparing("sets up")
 			io.WriteString(a.Stderr, "a")
 			time.Sleep(time.Millisecond)
@@ -281,7 +282,7 @@ func TestWorkerWithoutRepositoryGetsNoMoreTasks(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		var tried atomic.Int32
 		addGit := func(name string, reachable string) {
-			clone := runner(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			clone := runner(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 				time.Sleep(10 * time.Millisecond)
 				if strings.HasSuffix(a.Task.URL, reachable) {
 					return succeeded()
@@ -360,7 +361,7 @@ func TestBatchEndsIfAllWorkersLackProgram(t *testing.T) {
 }
 
 func TestWorkerWithSuccessKeepsItsTasksAfterExit127(t *testing.T) {
-	run := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Index == 0 || a.Index == 10 { // before and after the first success on their workers
 			time.Sleep(time.Millisecond) // by then the worker has a second task, which succeeds
 			return tasks.Outcome{Code: tasks.Exit, Exit: 127}
@@ -378,7 +379,7 @@ func TestWorkerWithSuccessKeepsItsTasksAfterExit127(t *testing.T) {
 
 func TestFailedSetupKeepsItsMissedPaths(t *testing.T) {
 	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
-		b.addWithSetups("w1", func(context.Context, *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(context.Context, *execution.Attempt) tasks.Outcome {
 			return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: brokenText, Cause: &tasks.Cause{MissedPaths: "report"}}
 		})
 

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -111,7 +112,7 @@ func (ls *setupLogs) findOrAdd(worker string, id uint32) *setupLog {
 func (ls *setupLogs) lastLineOn(l *wire.Link) string {
 	for _, log := range slices.Backward(ls.all) {
 		if log.link == l && log.State == tasks.SetupStateRunning {
-			return tasks.Shorten(tasks.Line(lastLineOf(log.Output)), maxProgressLine)
+			return phrase.Shorten(phrase.Line(lastLineOf(log.Output)), maxProgressLine)
 		}
 	}
 	return ""

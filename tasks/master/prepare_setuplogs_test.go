@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
@@ -29,7 +30,7 @@ func TestSetupLogsOfLargePoolAreBounded(t *testing.T) {
 
 func TestSetupLogsAreRemovedWithTheirRun(t *testing.T) {
 	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
-		b.addWithSetups("w1", func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.addWithSetups("w1", func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			stop := a.WatchSetup(func() tasks.SetupLog { return tasks.SetupLog{State: tasks.SetupStateDone, Output: []byte("ok")} })
 			stop()
 			return succeeded()

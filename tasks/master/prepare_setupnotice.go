@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // This file tells followers about failed setups. The output comes first, and then one line for each worker.
@@ -97,7 +97,7 @@ func (a *attempt) noticeSetupOutput(failure *setupFailure) {
 		}
 
 		for _, line := range lines {
-			text := fmt.Sprintf("setup on %s: %s", a.worker().Info.Name, tasks.Clean(strings.TrimRight(line, "\r")))
+			text := fmt.Sprintf("setup on %s: %s", a.worker().Info.Name, phrase.Clean(strings.TrimRight(line, "\r")))
 			f.notices = append(f.notices, notice{text: text})
 		}
 		f.changed.ring()

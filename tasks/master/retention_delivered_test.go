@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	running "github.com/scagent/scagent/tasks/worker"
 )
@@ -39,7 +40,7 @@ var largeValueTask = tasks.Task{Kind: tasks.JS, Source: "function() {}"}
 // addWithLargeValues adds a worker for largeValueTask, whose store fails with storeErr.
 func (b *cluster) addWithLargeValues(name string, storeErr error) {
 	info := b.add(name, nil, func(c *running.Config) {
-		c.Runners[tasks.JS] = runner(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.JS] = runner(func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Second)
 			return tasks.Outcome{Value: make([]byte, largeValueBytes), Encoding: tasks.JSON}
 		})

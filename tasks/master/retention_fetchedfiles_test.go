@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestFetchedFilesOfFailedJobGiveWayOnFullDisk(t *testing.T) {
-	failing := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	failing := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := leaving(60)(ctx, a)
 		o.Code = tasks.Timeout
 		return o

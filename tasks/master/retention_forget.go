@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
@@ -218,8 +219,8 @@ func (m *Master) FreeKey(id tasks.ID) (run tasks.ID, isFreed bool) {
 
 func (m *Master) freeKeyLocked(id tasks.ID) (run tasks.ID, isFreed bool) {
 	run = id
-	if t := m.names.Trace(id.Plus(-1)); t != nil && t.OnlyTask != nil && *t.OnlyTask == id {
-		run = id.Plus(-1)
+	if t := m.names.Trace(taskid.Plus(id, -1)); t != nil && t.OnlyTask != nil && *t.OnlyTask == id {
+		run = taskid.Plus(id, -1)
 	}
 
 	t := m.names.Trace(run)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
@@ -140,7 +141,7 @@ func (p *smallJournal) IDsBefore(k journal.Kind, before tasks.ID, each func(task
 
 // writingBytes returns a runner that writes n bytes.
 func writingBytes(n int) runner {
-	return func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		fmt.Fprint(a.Stdout, strings.Repeat("x", n))
 		return succeeded()
 	}
@@ -207,7 +208,7 @@ func TestUnfinishedTasksAreNeverRemoved(t *testing.T) {
 
 func TestOldTasksAreRemovedForEndOfTask(t *testing.T) {
 	size := 10 << 10
-	onSmallDisk(t, 100<<10, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return writingBytes(size)(ctx, a) }, func(t *testing.T, b *cluster, p *smallJournal) {
+	onSmallDisk(t, 100<<10, func(ctx context.Context, a *execution.Attempt) tasks.Outcome { return writingBytes(size)(ctx, a) }, func(t *testing.T, b *cluster, p *smallJournal) {
 		for range 8 {
 			b.wait(b.submit(cmd("x", tasks.Any())))
 		}
@@ -304,7 +305,7 @@ func (c *smallStore) has(blob string) bool {
 
 // leaving returns a runner whose tasks leave a file of n bytes.
 func leaving(n int64) runner {
-	return func(context.Context, *tasks.Attempt) tasks.Outcome {
+	return func(context.Context, *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Blob: "staged", Size: n}}}}
 	}
 }
@@ -314,7 +315,7 @@ func detached(o *tasks.Options) { o.Detached = true }
 // The files of a detached run stay until a client has fetched them. The next tasks of a run wait for room.
 func TestUnfetchedFilesStay(t *testing.T) {
 	c := &smallStore{room: 100}
-	slow := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	slow := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Second)
 		return leaving(30)(ctx, a)
 	}
@@ -355,7 +356,7 @@ func TestUnfetchedFilesStay(t *testing.T) {
 // The age of a detached run counts from the fetch of its files, however small they are, and not from its end or from
 // the time when a client looked at its results.
 func TestDetachedRunStaysAfterFetch(t *testing.T) {
-	small := func(context.Context, *tasks.Attempt) tasks.Outcome {
+	small := func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Second)
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Inline: []byte("x"), Size: 1}}}}
 	}
@@ -509,13 +510,13 @@ func TestDropFilesRemovesFilesOnce(t *testing.T) {
 
 func TestDropFilesOfUnfinishedRun(t *testing.T) {
 	c := &smallStore{room: 100}
-	onSmallDisk(t, 10<<20, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	onSmallDisk(t, 10<<20, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Index == 1 {
 			time.Sleep(time.Hour)
 		}
 		return leaving(5)(ctx, a)
 	}, func(t *testing.T, b *cluster, p *smallJournal) {
-		b.add("w2", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.add("w2", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Hour)
 			return leaving(5)(ctx, a)
 		})
@@ -541,7 +542,7 @@ func TestDropFilesOfUnfinishedRun(t *testing.T) {
 func TestRestartSkipsLongResults(t *testing.T) {
 	c := &smallStore{room: 100}
 	write := writingBytes(100 << 10)
-	onSmallDisk(t, 10<<20, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	onSmallDisk(t, 10<<20, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		write(ctx, a)
 		return leaving(5)(ctx, a)
 	}, func(t *testing.T, b *cluster, p *smallJournal) {
@@ -580,7 +581,7 @@ func TestRetentionIgnoresWallClock(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(wall) // bubbles start in the year 2000
 			b := newCluster(t, bounds.Log(t, testLog{t}), func(b *cluster) { b.dir = dir })
-			b.add("w1", func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() })
+			b.add("w1", func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() })
 			defer b.close()
 			test(b)
 		})
@@ -619,7 +620,7 @@ func TestRetentionIgnoresWallClock(t *testing.T) {
 func TestEndedTasksUnloadOutput(t *testing.T) {
 	t.Parallel()
 	const size = 100 << 10
-	onSmallDisk(t, 100<<20, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	onSmallDisk(t, 100<<20, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "last" {
 			time.Sleep(time.Hour)
 		}
@@ -630,7 +631,7 @@ func TestEndedTasksUnloadOutput(t *testing.T) {
 		}
 		for _, name := range []string{"w10"} { // it keeps the run open
 			b.kill(name)
-			b.add(name, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			b.add(name, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 				time.Sleep(time.Hour)
 				return writingBytes(size)(ctx, a)
 			})
@@ -698,7 +699,7 @@ func TestEndedTasksUnloadOutput(t *testing.T) {
 }
 
 func TestSetRetainRemovesExcess(t *testing.T) {
-	withJournals(t, 1, func(context.Context, *tasks.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
+	withJournals(t, 1, func(context.Context, *execution.Attempt) tasks.Outcome { return succeeded() }, func(t *testing.T, b *cluster) {
 		for range 5 {
 			b.wait(b.submit(cmd("x", tasks.Any())))
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -80,7 +81,7 @@ func (y *year) configure(cfg *Config) {
 	cfg.Logger = log.New(io.Discard, "", 0)
 }
 
-func (y *year) runTask(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (y *year) runTask(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	fmt.Fprint(a.Stdout, "result")
 	if a.Task.Argv[0] == "scheduled" {
 		id := a.ID

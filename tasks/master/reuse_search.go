@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -98,7 +99,7 @@ func (m *Master) checkBlobs(blobs []record.File) error {
 // result.
 func (s *search) withoutFiles() *keptResult {
 	r := *s.result
-	if value := r.ValueContent(r.Kind); value != nil && value.Blob != "" && !s.rec.HasValueFile {
+	if value := outputs.ValueContent(&r.Outcome, r.Kind); value != nil && value.Blob != "" && !s.rec.HasValueFile {
 		return nil
 	}
 

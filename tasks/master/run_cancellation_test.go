@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const (
@@ -15,7 +16,7 @@ const (
 )
 
 // savesState waits for a stop, and then takes some time to save a file.
-func savesState(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func savesState(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	o := stopped(ctx)
 	if ctx.Err() == context.DeadlineExceeded {
 		o.Code = tasks.Timeout

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -179,7 +180,7 @@ func (r *Run) checkLimit(atOnce *int) error {
 	isHigher := *atOnce == 0 || *atOnce > r.set.limit()
 	if clientLimits && isHigher {
 		return refusal.Error(fmt.Sprintf("%s is a map with -halt that runs at most %d %s at a time; hint: stay within that limit, or use map -detach",
-			r.id.Short(), r.set.limit(), tasks.Plural(r.set.limit(), "task", "tasks")))
+			r.id.Short(), r.set.limit(), phrase.Plural(r.set.limit(), "task", "tasks")))
 	}
 	return nil
 }

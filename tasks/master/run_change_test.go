@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -110,7 +111,7 @@ func TestHoldKeepsBoundTasksAndRepeatedAttempts(t *testing.T) {
 func TestHoldRecallsTasksThatWereSentAhead(t *testing.T) {
 	var blocked atomic.Bool
 	var began atomic.Int32
-	run := func(context.Context, *tasks.Attempt) tasks.Outcome {
+	run := func(context.Context, *execution.Attempt) tasks.Outcome {
 		if began.Add(1) > 20 && blocked.Load() {
 			time.Sleep(400 * time.Millisecond)
 		}

@@ -18,6 +18,8 @@ import (
 
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
@@ -308,8 +310,8 @@ type simWorker struct {
 	drains       []context.CancelFunc
 }
 
-func (s *simWorker) info() tasks.Worker {
-	return tasks.Worker{ID: s.id, Boot: s.boot, Name: s.name, Slots: s.w.p.slots[s.i], Available: true, Known: true,
+func (s *simWorker) info() dispatch.Worker {
+	return dispatch.Worker{ID: s.id, Boot: s.boot, Name: s.name, Slots: s.w.p.slots[s.i], Available: true, Known: true,
 		Kinds: []tasks.Kind{tasks.Command}}
 }
 
@@ -325,7 +327,9 @@ func (s *simWorker) start() {
 	cfg.Name, cfg.Slots, cfg.MaxQueued, cfg.KeepOutcome = s.name, w.p.slots[s.i], w.p.queues[s.i], keepOutcome
 	cfg.KeepDetached = keepOutcome
 	cfg.Retain = keepOutcome // a link may lose an ack, and no master dials for that alone
-	cfg.Runners = map[tasks.Kind]running.Runner{tasks.Command: runner(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return w.run(ctx, l, a, w.p.defect(s.i)) })}
+	cfg.Runners = map[tasks.Kind]running.Runner{tasks.Command: runner(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
+		return w.run(ctx, l, a, w.p.defect(s.i))
+	})}
 	cfg.Logger, cfg.History = w.log, h
 	if n := w.p.rejectEvery[s.i]; n > 0 {
 		cfg.Check = func(t *tasks.Task) error {
@@ -387,7 +391,7 @@ func number(s string) int { n, _ := strconv.Atoi(s); return n }
 const diskIsFull = "work directory: the disk is full"
 
 // run runs a task as its argv says, and adds that to the history.
-func (w *world) run(ctx context.Context, l *nodeStart, a *tasks.Attempt, d defect) tasks.Outcome {
+func (w *world) run(ctx context.Context, l *nodeStart, a *execution.Attempt, d defect) tasks.Outcome {
 	if d == fullDisk {
 		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: diskIsFull}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
@@ -21,7 +22,7 @@ func (m *inMemory) SetLoader(r *tasks.Result) { (*Master)(m).setValueLoader(r) }
 func (m *inMemory) KeyOf(run tasks.ID) string { return m.labels.of(run).Key }
 
 func (m *inMemory) QuickLabel(task tasks.ID) (archive.Label, bool) {
-	l := m.labels.of(task.Plus(-1))
+	l := m.labels.of(taskid.Plus(task, -1))
 	return l.Label, l.isSingle
 }
 

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestStepOfClockIsNoRunningTime(t *testing.T) {
 	// The second worker ends while the clock is wrong.
 	lasts := map[string]time.Duration{"w1": 10 * time.Minute, "w2": 3 * time.Minute}
-	run := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		time.Sleep(lasts[a.Node])
 		return tasks.Outcome{}
 	}
@@ -37,7 +39,7 @@ func TestStepOfClockIsNoRunningTime(t *testing.T) {
 				time.Sleep(2 * time.Minute)
 
 				clock.set(errors[0])
-				task, err := b.m.Task(several.Follow())
+				task, err := b.m.Task(taskid.Follow(several))
 				if err != nil {
 					t.Fatal(err)
 				}

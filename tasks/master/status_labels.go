@@ -7,6 +7,7 @@ import (
 	"unique"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -133,7 +134,7 @@ func (r *Run) addLabelLocked() {
 	l := runLabel{Key: r.Options.Key, isBatch: r.batch != nil}
 	if !l.isBatch && len(r.tasks) > 0 {
 		l.Function = functionOf(r.tasks[0].Spec)
-		l.isSingle = len(r.tasks) == 1 && r.tasks[0].ID == r.id.Plus(1)
+		l.isSingle = len(r.tasks) == 1 && r.tasks[0].ID == taskid.Plus(r.id, 1)
 	}
 	r.m.labels.add(r.id, l, r.Options.Round)
 }
@@ -143,7 +144,7 @@ func labelOfRecord(run tasks.ID, rec *record.Run) runLabel {
 		Key:      rec.Options.Key,
 		Function: functionOf(rec.Spec),
 		isBatch:  rec.Stored,
-		isSingle: len(rec.Tasks) == 1 && rec.Tasks[0].ID == run.Plus(1),
+		isSingle: len(rec.Tasks) == 1 && rec.Tasks[0].ID == taskid.Plus(run, 1),
 	}
 }
 

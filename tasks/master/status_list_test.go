@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -15,7 +16,7 @@ import (
 )
 
 // byName ends a task as its command says: "fail" fails, "wait" runs until it is stopped, others succeed.
-func byName(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func byName(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	switch a.Task.Argv[0] {
 	case "fail":
 		return tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
@@ -191,7 +192,7 @@ func TestResultsHaveCommandLine(t *testing.T) {
 
 func TestPastAttemptsAreListed(t *testing.T) {
 	first := true
-	r := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	r := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.N == 1 && first {
 			first = false
 			return tasks.Outcome{Code: tasks.Exit, Exit: 7, Text: "exit status 7"}
@@ -237,7 +238,9 @@ func TestPastAttemptsAreListed(t *testing.T) {
 }
 
 func TestPastAttemptsAreBounded(t *testing.T) {
-	r := func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{Code: tasks.Exit, Exit: 1} }
+	r := func(context.Context, *execution.Attempt) tasks.Outcome {
+		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
+	}
 	inBubble(t, 1, r, func(t *testing.T, b *cluster) {
 		res := b.wait(b.submit(cmd("x", tasks.Any(), func(o *tasks.Options) { o.Retry, o.RetryWait = 30, 0 })))[0]
 		if n := len(res.Past); n != tasks.MaxPast || res.Past[0].N != res.Attempt-tasks.MaxPast || res.Past[n-1].N != res.Attempt-1 {

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestFiguresCountStatesAndWaitingTimes(t *testing.T) {
-	inBubble(t, 1, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inBubble(t, 1, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		time.Sleep(10 * time.Second)
 		if a.Task.Argv[0] == "bad" {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1, Fault: tasks.FaultTask}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/master/internal/names"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -83,7 +84,7 @@ func (m *Master) addNameLocked(run tasks.ID, o *tasks.Options) {
 
 	job := names.Job{Run: run, Name: o.Name, Submitter: names.Submitter{Owner: o.Owner, From: o.From}}
 	if o.Name != "" {
-		job.Dir = tasks.ParseSources(o.Sources)["."]
+		job.Dir = uploaded.ParseSources(o.Sources)["."]
 	}
 	m.names.Add(job)
 }

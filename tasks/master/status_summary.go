@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 	"github.com/scagent/scagent/tasks/master/internal/life"
@@ -114,7 +115,7 @@ func (s *Summary) setSearch(o *tasks.Options) {
 		total = -1
 	}
 
-	halt := o.Search()
+	halt := dispatch.Search(o)
 	s.Search = halt != nil
 	s.Found = s.Search && halt.Reached(0, s.Done, total) != ""
 }

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestSampleHasExtremesFromBeforeRestart(t *testing.T) {
 	const slow, large = 7, 9
-	run := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	run := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		o := succeeded()
 		switch a.Index {
 		case slow:

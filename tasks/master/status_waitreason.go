@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // explainAfter is how long a run waits for its first start before its followers get a notice with the reason.
@@ -203,7 +204,7 @@ func (t *task) slotsHeldBy(short *tasks.ResourceUse) string {
 	runs := slices.SortedFunc(maps.Keys(held), func(a, b *Run) int { return cmp.Or(held[b]-held[a], a.id.Compare(b.id)) })
 	var parts []string
 	for _, r := range runs[:min(len(runs), 2)] {
-		parts = append(parts, fmt.Sprintf("%d %s of %s", held[r], tasks.Plural(held[r], "task", "tasks"), cmp.Or(r.Options.Name, r.id.Short())))
+		parts = append(parts, fmt.Sprintf("%d %s of %s", held[r], phrase.Plural(held[r], "task", "tasks"), cmp.Or(r.Options.Name, r.id.Short())))
 	}
 
 	if len(parts) == 0 {

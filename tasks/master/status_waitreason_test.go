@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 )
 
 // Lists have the reason at once. Followers get it once, after a while.
@@ -50,7 +51,7 @@ func TestWaitReason(t *testing.T) {
 func TestSimilarNameIsSuggested(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		for i, name := range []string{"big1", "node12"} {
-			b.m.Update(tasks.Worker{ID: nodeID(string("ab"[i])), Name: name, Slots: 1, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
+			b.m.Update(dispatch.Worker{ID: nodeID(string("ab"[i])), Name: name, Slots: 1, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
 		}
 		for name, want := range map[string]string{
 			"bigg1": `no worker is named "bigg1"; hint: did you mean big1?`, "node13": `no worker is named "node13"; note: the workers are big1, node12`,

@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // Choice is the verdict of a dry run for one worker.
 type Choice struct {
-	Worker tasks.Worker
+	Worker dispatch.Worker
 	Takes  bool   // the worker could get the task
 	Why    string // why it could or couldn't
 	TooOld bool   // it couldn't, because its release is too old

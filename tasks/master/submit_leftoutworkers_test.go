@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 )
 
 // outdate makes a worker too old for the pool.
@@ -21,7 +22,7 @@ func (b *cluster) outdate(name string) {
 func (b *cluster) upgrade(name string) {
 	info := b.workers[name].info()
 	info.Setups = true
-	info.Resources = tasks.Resources{tasks.Memory: 1 << 30, tasks.Beside: 1}
+	info.Resources = tasks.Resources{tasks.Memory: 1 << 30, dispatch.Beside: 1}
 	info.Facts = json.RawMessage(`{"distribution":"debian"}`)
 	b.m.Update(info)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // absentAge is how long a worker that left counts as missing.
@@ -115,5 +116,5 @@ func errMissing(missing []Missing) error {
 	}
 
 	return wording.NoMatch("all workers are expected, but %s %s down; note: %s%s",
-		strings.Join(names, ", "), tasks.Plural(len(names), "is", "are"), strings.Join(departures, ", "), hint)
+		strings.Join(names, ", "), phrase.Plural(len(names), "is", "are"), strings.Join(departures, ", "), hint)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // selection is the result of resolving a target: the tasks go to certain workers, or to any that match.
@@ -97,7 +98,7 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class, answers 
 }
 
 func errTooFew(found, expected int) error {
-	return wording.NoMatch("expected %d matching %s, but found %d", expected, tasks.Plural(expected, "worker", "workers"), found)
+	return wording.NoMatch("expected %d matching %s, but found %d", expected, phrase.Plural(expected, "worker", "workers"), found)
 }
 
 // namedLocked returns the workers that the target names.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
@@ -17,7 +18,7 @@ import (
 // failing returns a runner that fails the first times attempts and then succeeds. Each takes a second.
 func failing(times int, code tasks.Code) (runner, *atomic.Int32) {
 	var runs atomic.Int32
-	return func(context.Context, *tasks.Attempt) tasks.Outcome {
+	return func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Second)
 		if runs.Add(1) <= int32(times) {
 			return tasks.Outcome{Code: code, Text: "not now"}
@@ -119,7 +120,7 @@ func TestTaskFailsIfNoWorkerCanStartIt(t *testing.T) {
 }
 
 func TestCancelledTaskThatCouldNotStartIsNoFailure(t *testing.T) {
-	r := func(context.Context, *tasks.Attempt) tasks.Outcome {
+	r := func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Second)
 		return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart}
 	}
@@ -141,7 +142,7 @@ func TestCancelledTaskThatCouldNotStartIsNoFailure(t *testing.T) {
 func TestFollowerSeparatesAttemptsWhileNextIsRecorded(t *testing.T) {
 	var starts atomic.Int32
 	withDelayedJournal(t, func(t *testing.T, b *cluster) {
-		b.add("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.add("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			n := starts.Add(1)
 			fmt.Fprintf(a.Stdout, "try %d", n)
 			if n == 1 {

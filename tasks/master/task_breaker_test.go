@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -47,7 +48,7 @@ func (b *cluster) runBatch(n int, program string, change ...func(*tasks.Options)
 
 // slowly delays the failures of f.
 func slowly(f *faulty, d time.Duration) runner {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		time.Sleep(d)
 		return f.run(ctx, a)
 	}
@@ -92,14 +93,14 @@ func TestLostInputDoesNotLimitTheWorkerThatMissesIt(t *testing.T) {
 func TestTaskMovesToLimitedWorkerIfNoOtherCanStartIt(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		var mended atomic.Bool
-		b.add("w1", func(context.Context, *tasks.Attempt) tasks.Outcome {
+		b.add("w1", func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(5 * time.Millisecond)
 			if mended.Load() {
 				return tasks.Outcome{}
 			}
 			return tasks.Outcome{Code: tasks.Exit, Exit: 3}
 		})
-		b.add("w2", func(context.Context, *tasks.Attempt) tasks.Outcome {
+		b.add("w2", func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(20 * time.Millisecond)
 			if mended.Load() {
 				return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: "the disk is full"}
@@ -135,7 +136,7 @@ func TestBreakerLeavesOtherProgramsAlone(t *testing.T) {
 		var broken atomic.Bool
 		broken.Store(true)
 		var encoded, others atomic.Int32 // tasks that w1 has done
-		b.add("w1", func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b.add("w1", func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(10 * time.Millisecond)
 			if a.Task.Argv[0] == "encode" && broken.Load() {
 				return tasks.Outcome{Code: tasks.Exit, Exit: 3}

@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestNeedsSurviveRestartAndRetry(t *testing.T) {
-	report := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	report := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Minute)
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1, Text: a.Env["SCAGENT_RESOURCE_GPU"]}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func lineFromUnix(line string, change ...func(*tasks.Options)) tasks.Submission {
@@ -54,7 +55,7 @@ func TestLineOfBashIsReusedOnlyAfterRunInBash(t *testing.T) {
 		"no bash":    {line: "a &>b", misread: "&>"},
 		"line of sh": {line: "a >b", isReused: true},
 	} {
-		run := func(context.Context, *tasks.Attempt) tasks.Outcome {
+		run := func(context.Context, *execution.Attempt) tasks.Outcome {
 			return tasks.Outcome{Cause: &tasks.Cause{BashSyntax: c.misread}}
 		}
 

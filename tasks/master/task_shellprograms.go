@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // mayDecline reports whether w may hand t back if it lacks a program in the task's shell command,
@@ -34,7 +34,7 @@ func (a *attempt) noteDeclined() {
 func (a *attempt) rememberMissingProgram(program string) {
 	r, w := a.t.run, a.worker()
 	if r.count == 1 && !r.FromInputs() && !w.IsSubmitterOf(&a.t.Task) {
-		r.allocExtraLocked().missingProgram = fmt.Sprintf("%s is missing on %s", tasks.Shorten(program, 80), w.Info.Name)
+		r.allocExtraLocked().missingProgram = fmt.Sprintf("%s is missing on %s", phrase.Shorten(program, 80), w.Info.Name)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
@@ -19,7 +20,7 @@ func lineWithJQ(target tasks.Target, change ...func(*tasks.Options)) tasks.Submi
 	return s
 }
 
-func withoutJQ(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func withoutJQ(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	cause := &tasks.Cause{MissingProgram: "jq"}
 	if a.MayDecline {
 		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Fault: tasks.FaultStart, Cause: cause}
@@ -102,7 +103,7 @@ func TestExpectedProgramsDoNotSeparateTaskFromItsCheckpoint(t *testing.T) {
 }
 
 func TestMoveToSubmitterForMissingProgramIsExplained(t *testing.T) {
-	lacksJQ := func(context.Context, *tasks.Attempt) tasks.Outcome {
+	lacksJQ := func(context.Context, *execution.Attempt) tasks.Outcome {
 		cause := &tasks.Cause{Code: tasks.CauseNoProgram, Program: "jq", MissingProgram: "jq"}
 		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Fault: tasks.FaultStart, Cause: cause}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // faulty is a runner that always fails, and counts its attempts.
@@ -16,7 +17,7 @@ type faulty struct {
 	runs    map[tasks.ID]int
 }
 
-func (f *faulty) run(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func (f *faulty) run(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.runs == nil {
@@ -41,7 +42,7 @@ var programMissing = tasks.Outcome{Code: tasks.NotFound, Exit: 127, Fault: tasks
 
 // succeedAfter returns a runner that succeeds after the given time.
 func succeedAfter(d time.Duration) runner {
-	return func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 		select {
 		case <-time.After(d):
 			return succeeded()

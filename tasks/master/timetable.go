@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A schedule is a pending run that submits a copy of itself at each of its times. Package internal/timetable decides when.
@@ -105,7 +106,7 @@ func (h scheduleHost) Watch(ctx context.Context, run tasks.ID) timetable.RunStat
 
 		first, lastLine := h.st.run.m.firstFailure(run, h.st.sub.Target)
 		reason := strings.TrimSuffix(first.Reason+": "+lastLine, ": ")
-		state.Failure = tasks.FailedRun{Run: run, At: s.FinishedAt.UTC(), Reason: tasks.Line(reason), Host: first.Host}
+		state.Failure = tasks.FailedRun{Run: run, At: s.FinishedAt.UTC(), Reason: phrase.Line(reason), Host: first.Host}
 		state.Report = func() { h.reportFailure(s, first) }
 	}
 	return state

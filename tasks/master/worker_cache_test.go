@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/taskerr"
@@ -34,7 +35,7 @@ func (b *cluster) addWithBudget(cache *oneEntry, freeBytes int64, r runner) {
 func TestWorkerKeepsSharedEntriesUntilTheBatchEnds(t *testing.T) {
 	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 		var holds atomic.Int32
-		b.addWithBudget(new(oneEntry), 1<<30, func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+		b.addWithBudget(new(oneEntry), 1<<30, func(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 			holds.Add(1)
 			budget.ReleaseAfterRun(ctx, func() { holds.Add(-1) })
 			return succeeded()
@@ -85,7 +86,7 @@ func TestTaskRunsAgainWhenItsWorkerHasMadeRoom(t *testing.T) {
 			inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 				var calls atomic.Int32
 				cache := new(oneEntry)
-				b.addWithBudget(cache, c.freeBytes, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+				b.addWithBudget(cache, c.freeBytes, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 					if n := calls.Add(1); n == 1 || c.refills {
 						cache.bytes.Store(10 << 20)
 					}

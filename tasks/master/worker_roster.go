@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -54,7 +56,7 @@ func (ro *roster) knownLocked(id string) *schedule.Worker {
 	if w := ro.workers[id]; w != nil {
 		return &w.Worker
 	}
-	return &schedule.Worker{ID: id, Info: tasks.Worker{ID: id}}
+	return &schedule.Worker{ID: id, Info: dispatch.Worker{ID: id}}
 }
 
 // listedLocked returns the workers in the pool, in the order of their names.
@@ -165,5 +167,5 @@ func (ro *roster) suggestNameLocked(name string) string {
 		names = names[:20]
 		more = ", …"
 	}
-	return "note: " + tasks.Plural(len(names), "the only worker is ", "the workers are ") + strings.Join(names, ", ") + more
+	return "note: " + phrase.Plural(len(names), "the only worker is ", "the workers are ") + strings.Join(names, ", ") + more
 }

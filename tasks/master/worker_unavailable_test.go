@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // The cluster has no gossip, so the master learns only from the link that the worker is unavailable.
 func TestUnavailableWorkerStartsOnlyForcedTasksWithoutGossip(t *testing.T) {
 	var starts atomic.Int32
-	count := func(context.Context, *tasks.Attempt) tasks.Outcome {
+	count := func(context.Context, *execution.Attempt) tasks.Outcome {
 		starts.Add(1)
 		time.Sleep(time.Second)
 		return succeeded()

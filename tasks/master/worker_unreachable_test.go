@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // printing returns a runner that writes a line every second for the given time.
 func printing(seconds int, c *startCounter) runner {
 	run := c.run(0)
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		run(ctx, a)
 		for range seconds {
 			io.WriteString(a.Stdout, "x\n")
@@ -279,7 +280,7 @@ func TestFollowedRunWaitsShortlyForFailedWorker(t *testing.T) {
 func TestRollingRestartLosesNoTask(t *testing.T) {
 	t.Parallel()
 	var c startCounter
-	work := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	work := func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		return c.run(time.Duration(1+a.ID[15]%20)*time.Second)(ctx, a)
 	}
 	withJournals(t, 4, work, func(t *testing.T, b *cluster) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // The limits of a project, and of the changes of one task.
@@ -63,7 +64,7 @@ func (s Size) Limit(maxBytes int64) string {
 // String returns a text such as "12 MiB in 340 files". It mentions directories only if there are
 // many.
 func (s Size) String() string {
-	text := fmt.Sprintf("%s in %s %s", humanize.IBytes(uint64(s.Bytes)), humanize.Comma(int64(s.Files)), tasks.Plural(s.Files, "file", "files"))
+	text := fmt.Sprintf("%s in %s %s", humanize.IBytes(uint64(s.Bytes)), humanize.Comma(int64(s.Files)), phrase.Plural(s.Files, "file", "files"))
 	if s.Dirs > MaxFiles/10 {
 		text += fmt.Sprintf(" and %s directories", humanize.Comma(int64(s.Dirs)))
 	}

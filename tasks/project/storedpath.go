@@ -7,12 +7,13 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // SetPathStoredIn records in a task the file in which the project's path on the submitter's host is
 // in use (see package pathuse). file is empty if there is none.
 func SetPathStoredIn(t *tasks.Task, file string) {
-	t.Notes = t.Notes.WithOrWithout(taskmeta.PathStoredIn, tasks.Shorten(tasks.Line(file), 200))
+	t.Notes = t.Notes.WithOrWithout(taskmeta.PathStoredIn, phrase.Shorten(phrase.Line(file), 200))
 }
 
 // PathStoredIn returns the file that SetPathStoredIn has recorded, or "".

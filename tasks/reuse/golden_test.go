@@ -9,6 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/aspect/programs"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/wire"
@@ -27,7 +29,7 @@ func stampedTask() tasks.Task {
 	t.KeepFailed = time.Hour
 	t.Need = "gpu=1"
 	t.Origin = &tasks.Origin{On: "w1"}
-	t.Draft = &tasks.Draft{}
+	t.Draft = &unsent.Draft{}
 	t.By = "ann"
 	t.Owner = "ann@a"
 	t.RunName = "nightly"
@@ -36,7 +38,7 @@ func stampedTask() tasks.Task {
 	t.Bound = true
 	t.Depth = 2
 
-	t.SetSent(&tasks.Sent{})
+	uploaded.SetSent(&t, &tasks.Sent{})
 	opaque.Ask(&t, opaque.Hold, map[string]opaque.Held{"in": {Blob: "b", Size: 1}})
 	opaque.SetOptions(&t, &opaque.Options{})
 	opaque.SetFunction(&t, "f")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Reason says why a task ran instead of reusing a result. It is the value of tasks.Cause.NotReused.
@@ -109,7 +110,7 @@ func (t *Tally) line(format string) string {
 	separator := ": "
 	for _, r := range slices.SortedFunc(maps.Keys(t.reasons), mostFirst) {
 		n := t.reasons[r]
-		line += fmt.Sprintf("%s%d %s", separator, n, tasks.Plural(n, reasonTexts[r][0], reasonTexts[r][1]))
+		line += fmt.Sprintf("%s%d %s", separator, n, phrase.Plural(n, reasonTexts[r][0], reasonTexts[r][1]))
 		separator = ", "
 	}
 	return line

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 )
 
 // This file matches Python and Node tasks, and remembers which workers have a warm process for them.
@@ -50,7 +51,7 @@ func (c *Class) calleeMismatch(w *Worker) tasks.Mismatch {
 
 // pythonMismatch returns a mismatch if w has no Python of the given version. An empty version
 // accepts any.
-func pythonMismatch(w *tasks.Worker, version string) tasks.Mismatch {
+func pythonMismatch(w *dispatch.Worker, version string) tasks.Mismatch {
 	if version == "" || len(w.Pythons) == 0 {
 		if slices.Contains(w.Interpreters, "python3") || slices.Contains(w.Interpreters, "python") {
 			return tasks.Mismatch{}

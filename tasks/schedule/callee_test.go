@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/wording"
 )
 
@@ -31,16 +32,16 @@ func pythonTable(slots ...int) *table {
 func TestWorkerThatCannotCallIsLeftOut(t *testing.T) {
 	for _, c := range []struct {
 		name, want string
-		change     func(*tasks.Worker, *tasks.Task)
+		change     func(*dispatch.Worker, *tasks.Task)
 	}{
-		{"fits", "", func(*tasks.Worker, *tasks.Task) {}},
-		{"unknown version", "", func(w *tasks.Worker, _ *tasks.Task) { w.Pythons = nil }},
-		{"patch version", "", func(_ *tasks.Worker, t *tasks.Task) { t.Callee.Version = "3.12.1" }},
-		{"other version", "without python3.1 (it has 3.12)", func(_ *tasks.Worker, t *tasks.Task) { t.Callee.Version = "3.1" }},
-		{"no Python", "without python3", func(w *tasks.Worker, _ *tasks.Task) { w.Pythons, w.Interpreters = nil, nil }},
-		{"no Node.js", "without node", func(_ *tasks.Worker, t *tasks.Task) { t.Kind = tasks.Node }},
-		{"setup", "", func(_ *tasks.Worker, t *tasks.Task) { t.Kind, t.Setup = tasks.Node, &tasks.Setup{} }},
-		{"no git", "not set up for git tasks", func(_ *tasks.Worker, t *tasks.Task) { t.URL = "u/r" }},
+		{"fits", "", func(*dispatch.Worker, *tasks.Task) {}},
+		{"unknown version", "", func(w *dispatch.Worker, _ *tasks.Task) { w.Pythons = nil }},
+		{"patch version", "", func(_ *dispatch.Worker, t *tasks.Task) { t.Callee.Version = "3.12.1" }},
+		{"other version", "without python3.1 (it has 3.12)", func(_ *dispatch.Worker, t *tasks.Task) { t.Callee.Version = "3.1" }},
+		{"no Python", "without python3", func(w *dispatch.Worker, _ *tasks.Task) { w.Pythons, w.Interpreters = nil, nil }},
+		{"no Node.js", "without node", func(_ *dispatch.Worker, t *tasks.Task) { t.Kind = tasks.Node }},
+		{"setup", "", func(_ *dispatch.Worker, t *tasks.Task) { t.Kind, t.Setup = tasks.Node, &tasks.Setup{} }},
+		{"no git", "not set up for git tasks", func(_ *dispatch.Worker, t *tasks.Task) { t.URL = "u/r" }},
 	} {
 		b := pythonTable(1)
 		w := b.workers[0]

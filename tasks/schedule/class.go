@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
 )
@@ -119,7 +120,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	if len(sub.Task.SecretEnv) > 0 && !t.SecretsToAnyHost {
 		k.secrets = true
-		k.named = strings.Join(t.GivenNames(), "\x00")
+		k.named = strings.Join(dispatch.GivenNames(*t), "\x00")
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
 	k.cacheDirs = cacheDirsOf(&sub.Task)
@@ -192,7 +193,7 @@ func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 	c = &Class{
 		key:       k,
 		needs:     sub.Needs,
-		resources: tasks.NeedsOf(k.need, k.slots),
+		resources: dispatch.NeedsOf(k.need, k.slots),
 		except:    t.Except,
 		usesFree:  strings.Contains(t.Where+t.Prefer, "free"),
 	}

@@ -67,5 +67,5 @@
 // is behind Class.Lacks. The scheduler then also keeps the task away from that worker, and submit
 // -dry-run shows the text. If the worker matches but has no room, add it to Scheduler.wait. Package
 // master adds the reasons that the scheduler doesn't decide, such as an unreachable worker.
-// Everything that the scheduler knows about a worker's host is in tasks.Worker.
+// Everything that the scheduler knows about a worker's host is in placement.Worker.
 package schedule

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // abilityMismatch returns why w doesn't match c, or the zero value. It doesn't evaluate the
@@ -103,7 +104,7 @@ func (s *Scheduler) Explain(c *Class) string {
 	for why, names := range lacking {
 		if len(names) == n {
 			if why.Code == tasks.MismatchNotNamed {
-				why.Needs = tasks.Shorten(strings.Join(c.only, " or "), 100)
+				why.Needs = phrase.Shorten(strings.Join(c.only, " or "), 100)
 			}
 			return wording.Shared(why, names)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -40,9 +41,9 @@ func newHistory(seed uint64, needs bool) *history {
 
 func (h *history) update(w *Worker) {
 	defer func() { h.slots[w] = max(h.slots[w], w.Info.Slots) }()
-	info := tasks.Worker{ID: w.ID, Name: "w" + w.ID[2:], Slots: 1 + h.r.IntN(4), Available: h.r.IntN(8) > 0, Known: true, Kinds: []tasks.Kind{tasks.Command}}
+	info := dispatch.Worker{ID: w.ID, Name: "w" + w.ID[2:], Slots: 1 + h.r.IntN(4), Available: h.r.IntN(8) > 0, Known: true, Kinds: []tasks.Kind{tasks.Command}}
 	if h.needs {
-		info.Resources = tasks.Resources{tasks.GPU: h.r.Int64N(4), tasks.Memory: (1 + h.r.Int64N(4)) << 30, tasks.Beside: h.r.Int64N(4)}
+		info.Resources = tasks.Resources{tasks.GPU: h.r.Int64N(4), tasks.Memory: (1 + h.r.Int64N(4)) << 30, dispatch.Beside: h.r.Int64N(4)}
 	}
 	h.s.Update(w, info)
 }
@@ -193,7 +194,7 @@ type amounts [4]int64
 
 func room(w *Worker) amounts {
 	r := w.Info.Resources
-	return amounts{int64(w.Info.Slots), r[tasks.GPU], r[tasks.Memory], r[tasks.Beside]}
+	return amounts{int64(w.Info.Slots), r[tasks.GPU], r[tasks.Memory], r[dispatch.Beside]}
 }
 
 // demand returns what t takes on w.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/reserved"
 )
 
@@ -32,7 +33,7 @@ func (c *Class) sizeMismatch(w *Worker) tasks.Mismatch {
 	switch name := w.Info.Resources.Lacks(c.resources); {
 	case name == "":
 		return tasks.Mismatch{}
-	case name == tasks.Beside:
+	case name == dispatch.Beside:
 		return tasks.Mismatch{Code: tasks.MismatchPolicy, Needs: name}
 	case w.Info.Resources[name] == 0:
 		return tasks.Mismatch{Code: tasks.MismatchNoResource, Needs: name}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 )
 
 func need(text string) func(*Task, *tasks.Submission) {
@@ -40,8 +41,8 @@ func TestTaskWaitsForItsResourceAndNamesTheHolders(t *testing.T) {
 func TestNeedThatNoWorkerMeetsIsExplained(t *testing.T) {
 	b := newTable(1, 1, 1)
 	b.workers[2].Info.TooOld = true
-	b.give(0, tasks.Resources{tasks.GPU: 1, tasks.Memory: 4e9, tasks.Beside: 0})
-	b.give(1, tasks.Resources{tasks.Memory: 4e9, tasks.Beside: 0})
+	b.give(0, tasks.Resources{tasks.GPU: 1, tasks.Memory: 4e9, dispatch.Beside: 0})
+	b.give(1, tasks.Resources{tasks.Memory: 4e9, dispatch.Beside: 0})
 	const old = "1 is too old for this pool (w2)"
 	for want, change := range map[string]func(*Task, *tasks.Submission){
 		"1 has fewer than 2 GPUs, 1 has no GPU, " + old: need("gpu=2"),
@@ -57,7 +58,7 @@ func TestNeedThatNoWorkerMeetsIsExplained(t *testing.T) {
 
 func TestTaskWithoutSlotPassesOneThatWaitsForAll(t *testing.T) {
 	b := newTable(2)
-	b.give(0, tasks.Resources{tasks.Beside: 1})
+	b.give(0, tasks.Resources{dispatch.Beside: 1})
 	b.queue("running")
 	b.act()
 	b.queue("whole", slots(tasks.AllSlots), b.bound(0))

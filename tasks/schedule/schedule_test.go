@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 )
 
 // table has a Scheduler with workers w0, w1, and so on, whose tasks run until they are ended.
@@ -23,7 +24,7 @@ func newTable(slots ...int) *table {
 	for i, n := range slots {
 		w := &Worker{ID: fmt.Sprint("w", i), Linked: true}
 		b.s.Add(w)
-		b.s.Update(w, tasks.Worker{ID: w.ID, Name: w.ID, Slots: n, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
+		b.s.Update(w, dispatch.Worker{ID: w.ID, Name: w.ID, Slots: n, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
 		b.workers = append(b.workers, w)
 	}
 	return b

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/reserved"
 	"github.com/scagent/scagent/tasks/query"
 )
@@ -19,7 +20,7 @@ import (
 type Worker struct {
 	ID       string
 	Owner    any // the caller's value that embeds the Worker
-	Info     tasks.Worker
+	Info     dispatch.Worker
 	IsLocal  bool          // it is the master's own node
 	Listed   bool          // a member of the pool; false once it left or failed
 	Draining bool          // it accepts no new tasks
@@ -103,7 +104,7 @@ func (s *Scheduler) Remove(w *Worker) {
 
 // Update stores new information about w, and marks it as a member of the pool. It reports whether
 // the change may affect which tasks w matches.
-func (s *Scheduler) Update(w *Worker, info tasks.Worker) (changed bool) {
+func (s *Scheduler) Update(w *Worker, info dispatch.Worker) (changed bool) {
 	old := w.Info
 	if w.Listed && old.Boot != info.Boot {
 		w.Draining = false

@@ -1,6 +1,9 @@
 package wire
 
-import "github.com/scagent/scagent/tasks"
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
+)
 
 // keyedCause holds the structured cause of an attempt's outcome. The cause is sent in its own
 // frame, just before the result.
@@ -56,7 +59,7 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	b, at := begin(b, typeCause)
 	b = appendKey(b, k)
 	for _, field := range []string{string(c.Code), c.Program, c.Image, c.SetupWarning} {
-		b = appendBytes(b, tasks.Cut(field, MaxTextBytes))
+		b = appendBytes(b, phrase.Cut(field, MaxTextBytes))
 	}
 	if namesBlob(c) {
 		b = appendBytes(b, c.Blob)
@@ -80,7 +83,7 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, string(c.NotKept))
 	}
 	for _, text := range texts {
-		b = appendBytes(b, tasks.Cut(*text, MaxTextBytes))
+		b = appendBytes(b, phrase.Cut(*text, MaxTextBytes))
 	}
 	return end(b, at)
 }
@@ -88,7 +91,7 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 // handleCause keeps a cause for the next result, and reports whether b is valid. Later versions may append fields.
 func (l *Link) handleCause(b []byte) bool {
 	d := decoder{b: b}
-	field := func() string { return tasks.Cut(d.text(), MaxTextBytes) }
+	field := func() string { return phrase.Cut(d.text(), MaxTextBytes) }
 
 	l.cause.key = d.key()
 	l.cause.facts = &tasks.Cause{

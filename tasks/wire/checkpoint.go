@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A worker reports one copy of an attempt's checkpoint at a time, and repeats the report on each new link. The master
@@ -51,7 +52,7 @@ func (l *Link) SendCheckpoint(k Key, c tasks.CheckpointCopy) error {
 // SendCheckpointProblem reports why the attempt's checkpoint was not copied.
 func (l *Link) SendCheckpointProblem(k Key, text string) error {
 	return l.send(func(b []byte) []byte {
-		return appendKeyed(b, typeCheckpointProblem, k, []byte(tasks.Cut(text, MaxTextBytes))...)
+		return appendKeyed(b, typeCheckpointProblem, k, []byte(phrase.Cut(text, MaxTextBytes))...)
 	})
 }
 

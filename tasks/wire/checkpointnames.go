@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // The file names in tasks.CheckpointResults are encoded after its other fields.
@@ -39,7 +40,7 @@ func (d *decoder) resultNames(r *tasks.CheckpointResults) {
 	r.Outdated = d.fileNames()
 }
 
-func appendFileNames(b []byte, f tasks.FileNames) []byte {
+func appendFileNames(b []byte, f filename.List) []byte {
 	b = appendTexts(b, f.Names)
 	if f.More {
 		return append(b, 1)
@@ -47,7 +48,7 @@ func appendFileNames(b []byte, f tasks.FileNames) []byte {
 	return append(b, 0)
 }
 
-func (d *decoder) fileNames() (f tasks.FileNames) {
+func (d *decoder) fileNames() (f filename.List) {
 	f.Names = d.texts()
 	f.More = d.u8() != 0
 	return f

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/test/harness/bounds"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -145,7 +147,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Project.OwnRepositories = []string{".git"}
 	full.Project.RebuiltRepositories = []string{"a/.git"}
 	full.Terminal = &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80}
-	full.Draft = &tasks.Draft{Reason: "r", Stdin: "s", Place: "p", By: "b", Files: []tasks.DraftFile{{Path: "a", Name: "b", Pattern: "c"}}}
+	full.Draft = &unsent.Draft{Reason: "r", Stdin: "s", Place: "p", By: "b", Files: []unsent.DraftFile{{Path: "a", Name: "b", Pattern: "c"}}}
 	full.KeepFailed = time.Hour
 	full.Always = true
 	full.Discard = []string{"*.log"}
@@ -458,12 +460,12 @@ func FuzzDecodeTask(f *testing.F) {
 		defer bounds.Check(t)()
 		task, err := DecodeTask(b)
 		if err != nil {
-			if !errors.Is(err, ErrBadSpec) || err.Error() != tasks.Clean(err.Error()) {
+			if !errors.Is(err, ErrBadSpec) || err.Error() != phrase.Clean(err.Error()) {
 				t.Errorf("error %q, want one line that is ErrBadSpec", err)
 			}
 			return
 		}
-		if err := task.Validate(); err != nil && (!errors.Is(err, tasks.ErrBadTask) || err.Error() != tasks.Clean(err.Error())) {
+		if err := task.Validate(); err != nil && (!errors.Is(err, tasks.ErrBadTask) || err.Error() != phrase.Clean(err.Error())) {
 			t.Errorf("Validate = %q, want one line that is ErrBadTask", err)
 		}
 		again, err := DecodeTask(AppendTask(nil, &task))
@@ -513,7 +515,7 @@ func FuzzHello(f *testing.F) {
 		defer bounds.Check(t)()
 		h, err := readHello(bytes.NewReader(b))
 		if err != nil {
-			if s := err.Error(); s != tasks.Clean(s) {
+			if s := err.Error(); s != phrase.Clean(s) {
 				t.Errorf("the error has control characters: %q", s)
 			}
 			return

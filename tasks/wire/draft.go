@@ -1,17 +1,19 @@
 package wire
 
-import "github.com/scagent/scagent/tasks"
+import (
+	"github.com/scagent/scagent/tasks/aspect/unsent"
+)
 
 // minDraftFileBytes is the size of three empty texts.
 const minDraftFileBytes = 3
 
-func draftField(b []byte, d *tasks.Draft) []byte {
+func draftField(b []byte, d *unsent.Draft) []byte {
 	if d == nil {
 		return b
 	}
 
 	value := appendEach(nil, d.Reason, d.Stdin, d.Place, d.By)
-	value = appendCounted(value, d.Files, func(b []byte, f tasks.DraftFile) []byte { return appendEach(b, f.Path, f.Name, f.Pattern) })
+	value = appendCounted(value, d.Files, func(b []byte, f unsent.DraftFile) []byte { return appendEach(b, f.Path, f.Name, f.Pattern) })
 	return appendBytes(append(b, fieldDraft), value)
 }
 
@@ -22,8 +24,8 @@ func appendEach(b []byte, texts ...string) []byte {
 	return b
 }
 
-func (d *decoder) draft() *tasks.Draft {
-	draft := &tasks.Draft{Reason: d.text(), Stdin: d.text(), Place: d.text(), By: d.text()}
-	draft.Files = list(d, minDraftFileBytes, func() tasks.DraftFile { return tasks.DraftFile{Path: d.text(), Name: d.text(), Pattern: d.text()} })
+func (d *decoder) draft() *unsent.Draft {
+	draft := &unsent.Draft{Reason: d.text(), Stdin: d.text(), Place: d.text(), By: d.text()}
+	draft.Files = list(d, minDraftFileBytes, func() unsent.DraftFile { return unsent.DraftFile{Path: d.text(), Name: d.text(), Pattern: d.text()} })
 	return draft
 }

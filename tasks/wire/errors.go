@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Reasons why a link does not exist or has ended.
@@ -92,14 +92,14 @@ func (e *PeerError) Unwrap() error { return cmp.Or(closeCodes[e.Code], ErrPeerCl
 func appendClose(b []byte, err error) []byte {
 	b, at := begin(b, typeClose)
 	b = append(b, codeOf(err))
-	b = append(b, tasks.Cut(err.Error(), MaxTextBytes)...)
+	b = append(b, phrase.Cut(err.Error(), MaxTextBytes)...)
 	return end(b, at)
 }
 
 func decodeClose(b []byte) error {
 	d := decoder{b: b}
 	e := &PeerError{Code: d.u8()}
-	e.Text = tasks.Clean(tasks.Cut(d.rest(), MaxTextBytes))
+	e.Text = phrase.Clean(phrase.Cut(d.rest(), MaxTextBytes))
 	if d.bad {
 		return fmt.Errorf("%w: close without a code", ErrMalformed)
 	}

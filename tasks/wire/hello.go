@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // These are the protocol versions that this node speaks. Nodes with version 1 use an incompatible
@@ -51,7 +51,7 @@ func (h *Hello) validate() error {
 			return fmt.Errorf("%s is empty, expected a word", f.name)
 		case len(f.value) > maxHelloText:
 			return fmt.Errorf("%s is %d bytes long, at most %d", f.name, len(f.value), maxHelloText)
-		case f.value != tasks.Clean(f.value):
+		case f.value != phrase.Clean(f.value):
 			return fmt.Errorf("%s is %.80q, expected UTF-8 without control characters", f.name, f.value)
 		}
 	}

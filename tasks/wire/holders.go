@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // MaxHolders is the highest number of owners in a holders frame. The sender cuts off the rest.
@@ -49,7 +49,7 @@ func (l *Link) handleHolders(b []byte, to FromWorker) bool {
 
 	holders := make([]Holder, n)
 	for i := range holders {
-		holders[i].Owner = tasks.Line(d.text())
+		holders[i].Owner = phrase.Line(d.text())
 		holders[i].Slots = int(d.uvarint(math.MaxInt32))
 	}
 	if !d.done() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxPhaseBytes is the maximum length of a phase's name.
@@ -90,7 +91,7 @@ func (l *Link) handlePhase(b []byte) bool {
 	p.ArrivedBytes = int64(d.u64())
 	p.TotalBytes = int64(d.u64())
 	p.Left = time.Duration(d.u64())
-	p.Phase = tasks.Phase(tasks.Line(tasks.Cut(d.text(), maxPhaseBytes)))
+	p.Phase = tasks.Phase(phrase.Line(phrase.Cut(d.text(), maxPhaseBytes)))
 	return !d.bad && min(p.ArrivedBytes, p.TotalBytes, int64(p.Left)) >= 0
 }
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Preparation is the progress of an attempt before its program starts.
@@ -34,7 +34,7 @@ func appendPreparing(b []byte, k Key, p Preparation) []byte {
 	b, at := begin(b, typePreparing)
 	b = appendKey(b, k)
 	b = binary.BigEndian.AppendUint64(b, uint64(max(p.Age, 0)))
-	b = append(b, tasks.Cut(p.Step, MaxTextBytes)...)
+	b = append(b, phrase.Cut(p.Step, MaxTextBytes)...)
 	return end(b, at)
 }
 

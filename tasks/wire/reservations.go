@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/reserved"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxReservations is the highest number of entries in a reservations frame. The sender cuts off the rest.
@@ -44,8 +44,8 @@ func (l *Link) handleReservations(b []byte, to FromWorker) bool {
 
 	list := make(reserved.List, n)
 	for i := range list {
-		list[i].Name = tasks.Line(d.text())
-		list[i].Owner = tasks.Line(d.text())
+		list[i].Name = phrase.Line(d.text())
+		list[i].Owner = phrase.Line(d.text())
 		list[i].Amount = int64(d.uvarint(math.MaxInt64))
 	}
 	if !d.done() {

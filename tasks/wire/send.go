@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -169,7 +170,7 @@ func (l *Link) SendAccept(k Key, queued bool) error {
 
 // SendReject says why this node cannot run the attempt. Text beyond MaxTextBytes is cut off.
 func (l *Link) SendReject(k Key, c tasks.Code, text string) error {
-	value := append([]byte{byte(c)}, tasks.Cut(text, MaxTextBytes)...)
+	value := append([]byte{byte(c)}, phrase.Cut(text, MaxTextBytes)...)
 	return l.sendKeyed(typeReject, k, value...)
 }
 

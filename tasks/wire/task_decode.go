@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/notes"
 )
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -198,7 +199,7 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 	case fieldHolders:
 		d.inputHolders(t)
 	case fieldMetadata:
-		t.SetAllMetadata(d.env())
+		notes.SetAllMetadata(t, d.env())
 	case fieldAlways:
 		d.splitOutputs(t)
 	case fieldInputTimes:

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/notes"
 )
 
 // AppendTask appends t's spec to b. The spec is the encoding of a task that links and journals use,
@@ -112,7 +113,7 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 		b = append(b, in.Job[:]...)
 		return appendBytes(b, in.Pattern)
 	})
-	b = mapField(b, fieldMetadata, t.AllMetadata())
+	b = mapField(b, fieldMetadata, notes.AllMetadata(t))
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
 	}

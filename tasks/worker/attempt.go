@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/versions"
 	"github.com/scagent/scagent/tasks/wire"
@@ -34,7 +35,7 @@ type attempt struct {
 
 	phase        wire.AttemptPhase
 	isAbandoned  bool // Close doesn't wait for it; see AbandonFunctions
-	isSideBySide bool // see tasks.Attempt.SideBySide; constant once it has started
+	isSideBySide bool // see execution.Attempt.SideBySide; constant once it has started
 	loans        int  // the number of calls that its function is waiting for; see Lend
 	stop         stop
 	suspicion    suspicion              // whether it caused the agent to stop; see BeginStop
@@ -50,12 +51,12 @@ type attempt struct {
 	sentOn       *wire.Link             // the last link on which the outcome was sent
 	out          atomic.Pointer[output] // nil until it writes output, which most functions never do
 
-	hasGoroutine atomic.Bool                     // Worker.run has begun
-	missingTemp  atomic.Pointer[tasks.TempError] // set if a temporary input couldn't be fetched from its holder
-	gathered     atomic.Bool                     // Worker.gatherTemp has already run for it
+	hasGoroutine atomic.Bool                         // Worker.run has begun
+	missingTemp  atomic.Pointer[execution.TempError] // set if a temporary input couldn't be fetched from its holder
+	gathered     atomic.Bool                         // Worker.gatherTemp has already run for it
 
 	began       time.Time       // when it started; for registered functions, sendStarted sets it
-	kill        chan struct{}   // closed once, to kill it (tasks.Attempt.Kill); nil for registered functions
+	kill        chan struct{}   // closed once, to kill it (execution.Attempt.Kill); nil for registered functions
 	stall       *time.Timer     // calls checkStall after a stop
 	result      wire.Result     // when finished: the outcome
 	files       []tasks.Content // when finished: the files of the outcome, which the worker keeps

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -54,10 +55,10 @@ func (w *Worker) decode(a *attempt, spec []byte) error {
 	return nil
 }
 
-// runnerView holds the tasks.Attempt that is passed to a runner. A goroutine reuses one runnerView
+// runnerView holds the execution.Attempt that is passed to a runner. A goroutine reuses one runnerView
 // for all the attempts that it runs.
 type runnerView struct {
-	tasks.Attempt
+	execution.Attempt
 	call tasks.Task // reused by taskOf for function calls
 }
 

@@ -9,13 +9,14 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 // hosting makes each task prepare for a minute, and then admit visits for a minute.
 func hosting(host process.Host) func(*Config) {
-	run := runFunc(func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+	run := runFunc(func(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Minute)
 		shut := process.DoorOf(ctx).Open(host)
 		time.Sleep(time.Minute)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/clockstep"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -124,7 +126,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	if o.Fault == tasks.FaultUnknown {
-		o.Fault = tasks.Blame(o.Code, true)
+		o.Fault = execution.Blame(o.Code, true)
 	}
 
 	switch {
@@ -209,7 +211,7 @@ func (w *Worker) fileValue(o *tasks.Outcome, kind tasks.Kind) {
 	c, err := w.cfg.Store(o.Value)
 	o.Value = nil
 	if err == nil {
-		o.Outputs = append(o.Outputs, tasks.OutputFile{Name: kind.ValueName(), Content: c})
+		o.Outputs = append(o.Outputs, tasks.OutputFile{Name: outputs.ValueName(kind), Content: c})
 		return
 	}
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // The program handles a SIGTERM from Slurm, and exits just before the agent handles its own.
@@ -20,7 +21,7 @@ func TestFailureAtSharedSignalRunsElsewhere(t *testing.T) {
 		"separate signals": {false, endWait / 2, "result 1 exit"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fail := func(context.Context, *tasks.Attempt) tasks.Outcome {
+			fail := func(context.Context, *execution.Attempt) tasks.Outcome {
 				time.Sleep(2 * time.Second)
 				return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 			}
@@ -47,7 +48,7 @@ func TestFailureAtSharedSignalRunsElsewhere(t *testing.T) {
 // On a busy host, a program may end before the timer for its start message has run.
 func TestStartMessagePrecedesResultDespiteLateTimer(t *testing.T) {
 	configure := func(cfg *Config) {
-		cfg.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		cfg.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(2 * startedDelay)
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		})

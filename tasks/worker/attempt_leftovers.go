@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/leftover"
@@ -19,7 +20,7 @@ type LeftoverStore interface {
 // prepareLeftovers sets at.Leave for a task that keeps its changes if it fails. It removes the
 // changes of the task's earlier attempts, which nobody can fetch, and whose space this attempt is
 // likely to need.
-func (w *Worker) prepareLeftovers(ctx context.Context, a *attempt, at *tasks.Attempt) {
+func (w *Worker) prepareLeftovers(ctx context.Context, a *attempt, at *execution.Attempt) {
 	store := w.cfg.Leftovers
 	if store == nil || !project.KeepsChanges(a.task) {
 		return

@@ -14,9 +14,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -193,7 +195,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 	}
 
 	at := &view.Attempt
-	*at = tasks.Attempt{
+	*at = execution.Attempt{
 		Task:     view.taskOf(a),
 		ID:       a.key.Task,
 		Run:      a.run,
@@ -323,7 +325,7 @@ func (w *Worker) label(a *attempt, files []tasks.OutputFile) {
 			f.Name = cmp.Or(strings.Join(a.task.AllOutputs(), ", "), "the changed files")
 		}
 		if f.Blob != "" && w.cfg.Label != nil {
-			w.cfg.Label(f.Blob, tasks.Shorten(f.Name, 80))
+			w.cfg.Label(f.Blob, phrase.Shorten(f.Name, 80))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -17,7 +18,7 @@ import (
 func TestProgramTerminatedWithAgentCountsAsStopped(t *testing.T) {
 	for drain, want := range map[time.Duration]string{-time.Second: "result 1 busy", endWait / 2: "result 1 busy", 2 * endWait: "result 1 signal"} {
 		inRig(t, 1, func(c *Config) {
-			c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+			c.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 				time.Sleep(10 * time.Second) // of the bubble
 				return tasks.Outcome{Code: tasks.Signalled, Signal: "SIGTERM"}
 			})
@@ -34,7 +35,7 @@ func TestProgramTerminatedWithAgentCountsAsStopped(t *testing.T) {
 
 func TestCancelledRunnerKeepsSlotUntilItReturns(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(10 * time.Second) // of the bubble: it ignores the cancellation
 			return tasks.Outcome{Code: tasks.Cancelled}
 		})
@@ -53,7 +54,7 @@ func TestCancelledRunnerKeepsSlotUntilItReturns(t *testing.T) {
 
 func TestRunnerPanicFailsAttempt(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome { panic("oh") })
+		c.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome { panic("oh") })
 	}, func(t *testing.T, r *rig) {
 		l, h := r.link("a")
 		offer(l, "a", 1)
@@ -99,7 +100,7 @@ func TestStopWhileFetchingStdin(t *testing.T) {
 // A function that ends its goroutine, like testing.T.FailNow, must not keep its slot.
 func TestGoexitInRunnerFailsAttempt(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			if a.N == 1 {
 				runtime.Goexit()
 			}

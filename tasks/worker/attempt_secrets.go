@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/mask"
 )
 
@@ -24,7 +25,7 @@ func mergeSecrets(t *tasks.Task) {
 // runMasked calls a runner, and masks the task's secrets in its error text and its standard error,
 // both of which are quoted in task lists. Standard output is the task's result, so it is left
 // unchanged.
-func runMasked(ctx context.Context, r Runner, at *tasks.Attempt) tasks.Outcome {
+func runMasked(ctx context.Context, r Runner, at *execution.Attempt) tasks.Outcome {
 	secrets := at.Task.SecretEnv
 	if len(secrets) == 0 {
 		return r.Run(ctx, at)

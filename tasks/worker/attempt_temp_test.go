@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -16,7 +17,7 @@ func TestStopDoesNotFailTheTemporaryFilesOfAFinishedProgram(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			return tasks.Content{}, context.Cause(ctx)
 		}
-		cfg.Runners[tasks.Command] = runFunc(func(_ context.Context, at *tasks.Attempt) tasks.Outcome {
+		cfg.Runners[tasks.Command] = runFunc(func(_ context.Context, at *execution.Attempt) tasks.Outcome {
 			if _, err := at.KeepTemp("part"); err != nil {
 				return tasks.Outcome{Code: tasks.Internal, Text: err.Error()}
 			}

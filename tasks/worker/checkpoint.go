@@ -61,7 +61,7 @@ func newCheckpoints(a *attempt) *checkpoints {
 	return c
 }
 
-// Save implements tasks.CheckpointSaver.
+// Save implements execution.CheckpointSaver.
 func (c *checkpoints) Save(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool) error {
 	return c.SaveWithResults(ctx, r, size, ran, last, func() (*tasks.CheckpointResults, error) { return nil, nil })
 }
@@ -135,7 +135,7 @@ func (w *Worker) hasRoomForCopy(size int64) bool {
 	return isUnknown || free/2 >= size
 }
 
-// Report implements tasks.CheckpointSaver.
+// Report implements execution.CheckpointSaver.
 func (c *checkpoints) Report(problem string) {
 	a := c.a
 	a.w.cfg.log().Warn("worker: checkpoint not saved", "task", a.key.Task, "attempt", a.key.N, logs.Quoted("cause", problem))

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 func TestCopyWaitsForOutputThatTheMasterDelays(t *testing.T) {
 	var hasReturned atomic.Bool
 	saveWhilePrinting := func(cfg *Config) {
-		cfg.Runners[tasks.Command] = runFunc(func(ctx context.Context, at *tasks.Attempt) tasks.Outcome {
+		cfg.Runners[tasks.Command] = runFunc(func(ctx context.Context, at *execution.Attempt) tasks.Outcome {
 			go at.Stdout.Write(make([]byte, wire.Window+1))
 			time.Sleep(time.Second)
 

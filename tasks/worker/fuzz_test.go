@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -62,7 +63,7 @@ type claim struct {
 func sessionKey(n int) wire.Key { return wire.Key{Task: tasks.ID{15: 7}, N: uint32(n)} }
 
 // Run behaves as the first word of the task says.
-func (s *session) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (s *session) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	s.mu.Lock()
 	if c := s.known[a.N]; !c.offered {
 		s.mistake("attempt %d runs and was never offered", a.N)

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -19,14 +20,14 @@ func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.Rea
 
 	before := w.linkOf(a)
 	r, err := w.fetch(ctx, a, c)
-	if err == nil && c.Size == tasks.StreamSize && a.task.Terminal != nil {
+	if err == nil && c.Size == execution.StreamSize && a.task.Terminal != nil {
 		return a.watchKeys(r), nil
 	}
-	if err == nil || c.Size == tasks.StreamSize { // a stream ends with its master
+	if err == nil || c.Size == execution.StreamSize { // a stream ends with its master
 		return r, err
 	}
 
-	if missing, ok := errors.AsType[*tasks.TempError](err); ok {
+	if missing, ok := errors.AsType[*execution.TempError](err); ok {
 		a.missingTemp.Store(missing)
 	}
 

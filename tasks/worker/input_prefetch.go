@@ -74,7 +74,7 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 }
 
 // asksForInputs reports whether the runner of a first checks the disk space, and then calls
-// fetchInputs through tasks.Attempt.HasSpace.
+// fetchInputs through execution.Attempt.HasSpace.
 func (a *attempt) asksForInputs() bool {
 	isProgram := a.task.Kind == tasks.Command || a.task.Kind == tasks.File
 	return isProgram && a.w.cfg.Budget != nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
@@ -69,7 +70,7 @@ func (w *Worker) readOffer(l *wire.Link, o *wire.Offer) offered {
 	err := w.decode(a, o.Spec)
 
 	if a.task.Need != "" || a.slots == tasks.NoSlot {
-		a.needs = tasks.NeedsOf(a.task.Need, a.slots)
+		a.needs = dispatch.NeedsOf(a.task.Need, a.slots)
 	}
 	a.checkpoints = newCheckpoints(a)
 	a.whole = a.slots == tasks.AllSlots

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -32,7 +33,7 @@ func running(f runFunc) func(*Config) {
 	return func(cfg *Config) { cfg.Runners = map[tasks.Kind]Runner{tasks.Command: f} }
 }
 
-func untilStopped(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+func untilStopped(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 	<-ctx.Done()
 	return tasks.Outcome{Code: tasks.Cancelled}
 }
@@ -112,7 +113,7 @@ func TestDetachedOutcomeWithFilesWaitsThroughRestarts(t *testing.T) {
 		cfg.Clock = uptime.New()
 		cfg.Sync = func(*tasks.Content) error { return nil }
 		cfg.Release = func(*tasks.Content) { released.Add(1) }
-		running(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		running(func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Hour)
 			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "f", Content: tasks.Content{Blob: strings.Repeat("0", 64), Size: 1}}}}
 		})(cfg)
@@ -141,7 +142,7 @@ func TestDetachedOutcomeWithFilesWaitsThroughRestarts(t *testing.T) {
 func TestFullOutboxDropsNoDetachedOutcome(t *testing.T) {
 	inBox(t, func(cfg *Config) {
 		cfg.MaxRetained = 1
-		running(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		running(func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Minute)
 			return tasks.Outcome{}
 		})(cfg)
@@ -186,7 +187,7 @@ func TestWorkerReconnectsOnlyWhileItHasDetachedOrphans(t *testing.T) {
 }
 
 func TestExpelEndsOnlyAttemptsOfThatMaster(t *testing.T) {
-	inRig(t, 2, running(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	inRig(t, 2, running(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.N != 1 {
 			<-a.Kill // it would use all of its grace
 		}

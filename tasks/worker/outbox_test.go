@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
@@ -81,7 +82,7 @@ func inBox(t *testing.T, change func(*Config), test func(t *testing.T, b *boxed)
 	inRig(t, 8, func(cfg *Config) {
 		cfg.Journal = b.disk
 		cfg.Logger = log.New(&b.logs, "", 0)
-		cfg.Runners = map[tasks.Kind]Runner{tasks.Command: runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		cfg.Runners = map[tasks.Kind]Runner{tasks.Command: runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			fmt.Fprint(a.Stdout, a.Task.Argv[0])
 			return tasks.Outcome{Value: []byte("1"), Encoding: tasks.JSON}
 		})}
@@ -305,7 +306,7 @@ func TestOutcomeStaysInMemoryWhenDiskIsFull(t *testing.T) {
 // Files do not survive a restart, so outcomes that name them cannot either.
 func TestOutcomeWithFilesIsNotWrittenToDisk(t *testing.T) {
 	inBox(t, func(cfg *Config) {
-		cfg.Runners = map[tasks.Kind]Runner{tasks.Command: runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		cfg.Runners = map[tasks.Kind]Runner{tasks.Command: runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "f", Content: tasks.Content{Blob: strings.Repeat("0", 64), Size: 1}}}}
 		})}
 	}, func(t *testing.T, b *boxed) {

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 // succeedsAtStop runs programs that have exited with 0 just before their stop, while this output is still in their pipe.
 func succeedsAtStop(output string) func(*Config) {
 	return func(cfg *Config) {
-		cfg.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		cfg.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			<-ctx.Done()
 			io.WriteString(a.Stdout, output)
 			return tasks.Outcome{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -56,7 +57,7 @@ func TestOverflowKeepsHeadAndTailOfEachStreamWithinBound(t *testing.T) {
 }
 
 // flood writes 20 MiB after a second, between two short lines.
-func flood(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func flood(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	time.Sleep(time.Second)
 	fmt.Fprintln(a.Stdout, "first")
 	a.Stdout.Write(make([]byte, 20<<20))

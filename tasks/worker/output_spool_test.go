@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -38,7 +39,7 @@ type spooling struct {
 func withSpool(t *testing.T, text string, change func(*Config), test func(t *testing.T, s *spooling)) {
 	inBox(t, func(c *Config) {
 		c.SpoolDir = filepath.Join(t.TempDir(), "spools")
-		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Minute)
 			fmt.Fprint(a.Stdout, text[:len(text)/2])
 			time.Sleep(time.Minute)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -72,7 +73,7 @@ func TestBlockedOutputDoesNotCountAsSent(t *testing.T) {
 // A timeout at the moment when an attempt ends must change nothing.
 func TestTimeoutAfterEndKeepsOutput(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Second) // of the bubble
 			a.Stdout.Write([]byte("x"))
 			return tasks.Outcome{}
@@ -101,7 +102,7 @@ func TestTimeoutAfterEndKeepsOutput(t *testing.T) {
 // A stopped attempt may write until it ends, as long as the master reads.
 func TestStoppedAttemptDeliversOutput(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Stdout.Write([]byte("1"))
 			<-ctx.Done()
 			time.Sleep(stallLimit + time.Second) // of the bubble
@@ -126,7 +127,7 @@ func TestStoppedAttemptDeliversOutput(t *testing.T) {
 // A stopped attempt must not wait for a master that reads no output.
 func TestStoppedAttemptEndsDespiteBlockedReader(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Stdout.Write(make([]byte, wire.Window/2))
 			<-ctx.Done()
 			a.Stdout.Write(make([]byte, wire.Window))

@@ -30,7 +30,7 @@ type preparation struct {
 	isWaiting  bool          // step describes a wait (see wait); only the runner's goroutine changes it
 	beforeWait string        // the step that continues after the wait
 
-	waitReason func() string // see tasks.Attempt.WatchWait; may be nil
+	waitReason func() string // see execution.Attempt.WatchWait; may be nil
 
 	feeds       []*setupFeed    // the output feeds of the setups for which it has waited
 	hasReported bool            // the runner has called report
@@ -130,7 +130,7 @@ func (p *preparation) finish(o *tasks.Outcome) {
 	}
 }
 
-// enter records that the preparation has entered a new phase. It implements tasks.Attempt.Entering.
+// enter records that the preparation has entered a new phase. It implements execution.Attempt.Entering.
 func (p *preparation) enter(phase tasks.Phase) {
 	p.a.w.mu.Lock()
 	defer p.a.w.mu.Unlock()
@@ -139,7 +139,7 @@ func (p *preparation) enter(phase tasks.Phase) {
 }
 
 // watchWait registers a function that says what the program is waiting for. It implements
-// tasks.Attempt.WatchWait.
+// execution.Attempt.WatchWait.
 func (p *preparation) watchWait(read func() string) {
 	p.a.w.mu.Lock()
 	defer p.a.w.mu.Unlock()
@@ -147,7 +147,7 @@ func (p *preparation) watchWait(read func() string) {
 }
 
 // report tells the master which step the runner is working on, and suspends the timeout. An empty
-// step ends the preparation and starts the timeout. It implements tasks.Attempt.Preparing.
+// step ends the preparation and starts the timeout. It implements execution.Attempt.Preparing.
 func (p *preparation) report(step string) {
 	a := p.a
 	a.w.mu.Lock()
@@ -178,7 +178,7 @@ func (p *preparation) report(step string) {
 }
 
 // wait reports step as something that the runner is waiting for. An empty step ends the wait, and
-// restores the previous step. It implements tasks.Attempt.Waiting, and only the runner's goroutine
+// restores the previous step. It implements execution.Attempt.Waiting, and only the runner's goroutine
 // calls it.
 func (p *preparation) wait(step string) {
 	if step == "" && !p.isWaiting {

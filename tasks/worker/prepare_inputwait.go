@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -70,7 +71,7 @@ func (w *Worker) fetch(ctx context.Context, a *attempt, c *tasks.Content) (io.Re
 
 // lacks reports whether c is a file that has to be downloaded.
 func (w *Worker) lacks(c *tasks.Content) bool {
-	return w.cfg.Cache != nil && c.Size != tasks.StreamSize && !w.cfg.Cache.Has(c.Blob)
+	return w.cfg.Cache != nil && c.Size != execution.StreamSize && !w.cfg.Cache.Has(c.Blob)
 }
 
 // beginWait suspends the timeout while c is downloaded, and returns the receipt that tracks the

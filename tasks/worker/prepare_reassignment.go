@@ -2,6 +2,7 @@ package worker
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -49,7 +50,7 @@ func (a *attempt) awaitsPreparationLocked() bool {
 // be lost if the task moved to another worker.
 func (a *attempt) hasLiveInput() bool {
 	t := a.task
-	return t.StdinStream != "" || t.Stdin != nil && t.Stdin.Size == tasks.StreamSize
+	return t.StdinStream != "" || t.Stdin != nil && t.Stdin.Size == execution.StreamSize
 }
 
 // markMoved replaces o with the outcome for an attempt that giveBackLocked has given up. Masters of

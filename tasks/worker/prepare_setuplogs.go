@@ -36,7 +36,7 @@ type setupFeed struct {
 }
 
 // watchSetup forwards the output of a setup to the attempt's master until stop is called. It
-// implements tasks.Attempt.WatchSetup.
+// implements execution.Attempt.WatchSetup.
 func (p *preparation) watchSetup(read func() tasks.SetupLog) (stop func()) {
 	a, w := p.a, p.a.w
 	key := feedKey{a.master, a.run, read().ID}

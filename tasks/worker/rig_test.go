@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -84,9 +85,9 @@ type rig struct {
 	heard map[string]*heard
 }
 
-type runFunc func(context.Context, *tasks.Attempt) tasks.Outcome
+type runFunc func(context.Context, *execution.Attempt) tasks.Outcome
 
-func (f runFunc) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome { return f(ctx, a) }
+func (f runFunc) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome { return f(ctx, a) }
 
 const workerHost = "10.0.0.1"
 
@@ -95,7 +96,7 @@ func inRig(t *testing.T, slots int, change func(*Config), test func(t *testing.T
 		r := &rig{t: t, net: memnet.New(), mhubs: map[string]*wire.Hub{}, heard: map[string]*heard{}}
 		cfg := DefaultConfig()
 		cfg.Name, cfg.Slots, cfg.Logger = "w", slots, bounds.Log(t, io.Discard)
-		cfg.Runners = map[tasks.Kind]Runner{tasks.Command: runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		cfg.Runners = map[tasks.Kind]Runner{tasks.Command: runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			<-ctx.Done()
 			return tasks.Outcome{Code: tasks.Cancelled, Text: context.Cause(ctx).Error()}
 		})}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -25,7 +26,7 @@ func TestDrainDoesNotWaitForTaskThatWaitsForIt(t *testing.T) {
 			cfg.Running = func([]string) map[string][]string {
 				return map[string][]string{key("m", 1).Task.String(): c.runs}
 			}
-			cfg.Runners[tasks.Command] = runFunc(func(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+			cfg.Runners[tasks.Command] = runFunc(func(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 				select {
 				case <-time.After(time.Minute + 5*time.Second):
 					return tasks.Outcome{}

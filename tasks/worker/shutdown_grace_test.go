@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 // makesFileInAMinute runs programs whose result has a file that the master must fetch.
 func makesFileInAMinute(cfg *Config) {
-	cfg.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+	cfg.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(time.Minute)
 		content := tasks.Content{Blob: strings.Repeat("1", 64), Size: 5 << 20}
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "big", Content: content}}}

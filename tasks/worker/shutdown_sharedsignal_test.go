@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestSuccessCountsUnlessSignalMayHaveCausedIt(t *testing.T) {
@@ -45,7 +46,7 @@ func TestSuccessCountsUnlessSignalMayHaveCausedIt(t *testing.T) {
 					}
 					return began.Add(c.continued)
 				}
-				cfg.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+				cfg.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 					began = time.Now()
 					time.Sleep(c.end)
 					return tasks.Outcome{Code: c.code}

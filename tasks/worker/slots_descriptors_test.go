@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -20,7 +22,7 @@ type fewDescriptors struct {
 func (f *fewDescriptors) Limit() int { return f.limit }
 func (f *fewDescriptors) Open() int  { return int(f.open.Load()) }
 
-func (f *fewDescriptors) run(ctx context.Context, _ *tasks.Attempt) tasks.Outcome {
+func (f *fewDescriptors) run(ctx context.Context, _ *execution.Attempt) tasks.Outcome {
 	time.Sleep(100 * time.Millisecond)
 	defer f.open.Add(-5)
 	if f.open.Add(5) > int64(f.limit) {
@@ -62,7 +64,7 @@ func TestTasksWaitForDescriptors(t *testing.T) {
 func TestTaskWithoutSlotDoesNotWaitForDescriptors(t *testing.T) {
 	f := &fewDescriptors{limit: 20}
 	inRig(t, 2, f.configure, func(t *testing.T, r *rig) {
-		r.w.SetResources(tasks.Resources{tasks.Beside: 1}, nil)
+		r.w.SetResources(tasks.Resources{dispatch.Beside: 1}, nil)
 		l, heard := r.link("a")
 		offer(l, "a", 1)
 		heard.take()

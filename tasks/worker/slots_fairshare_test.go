@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -18,7 +19,7 @@ type stopwatch struct {
 	seconds map[string]float64
 }
 
-func (s *stopwatch) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (s *stopwatch) run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	d, _ := time.ParseDuration(a.Task.Argv[0])
 	select {
 	case <-time.After(d):
@@ -94,7 +95,7 @@ func TestWideAttemptStartsBesideOwnerWithFewerSlots(t *testing.T) {
 
 func TestPriorityOrdersOnlyTheAttemptsOfOneMaster(t *testing.T) {
 	var started []uint32
-	record := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	record := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		started = append(started, a.N) // the worker has one slot
 		time.Sleep(time.Second)
 		return tasks.Outcome{}

@@ -4,10 +4,11 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // makeRoom ends the idle processes that hold resources which a needs. at is the runner's view of a.
-func (w *Worker) makeRoom(ctx context.Context, a *attempt, at *tasks.Attempt) {
+func (w *Worker) makeRoom(ctx context.Context, a *attempt, at *execution.Attempt) {
 	if w.cfg.Idle == nil || len(a.needs) == 0 {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // idleCalls records the calls of IdleProcesses.
@@ -12,7 +13,7 @@ type idleCalls struct{ heard }
 
 func (c *idleCalls) AllowIdle(allowed bool) { c.add("allowed %t", allowed) }
 
-func (c *idleCalls) MakeRoom(_ context.Context, a *tasks.Attempt, free int64) {
+func (c *idleCalls) MakeRoom(_ context.Context, a *execution.Attempt, free int64) {
 	c.add("room for %d, %d GB free", a.N, free/1e9)
 }
 
@@ -20,7 +21,7 @@ func TestIdleProcessesYieldToAttemptsAndToTheUserOfTheHost(t *testing.T) {
 	calls := &idleCalls{}
 	configure := func(c *Config) {
 		c.Idle = calls
-		c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} })
+		c.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} })
 	}
 
 	inRig(t, 2, configure, func(t *testing.T, r *rig) {

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestWorkerSaysThatNeededMemoryIsNoLimit(t *testing.T) {
 	configure := func(c *Config) {
 		c.NoMemoryLimit = func(tasks.Kind) string { return "no cgroup" }
-		c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(time.Minute)
 			return tasks.Outcome{}
 		})

@@ -6,15 +6,16 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
-// A runner can postpone its attempt, see tasks.Attempt.Postpone. The attempt stays with this worker, but gives up its slots and
+// A runner can postpone its attempt, see execution.Attempt.Postpone. The attempt stays with this worker, but gives up its slots and
 // resources until it is ready. Its master sees tasks.PhasePath, and offers other tasks for those slots.
 
 // postponement is the state of an attempt that has temporarily given up its slots. Its fields are
 // constant.
 type postponement struct {
-	*tasks.Postponement
+	*execution.Postponement
 	resumed chan struct{} // closed when the attempt has slots again
 }
 
@@ -38,8 +39,8 @@ func (w *Worker) callPostponing(a *attempt, call func() tasks.Outcome) tasks.Out
 }
 
 // postpone releases the attempt's slots until request is ready. It implements
-// tasks.Attempt.Postpone, and only the runner's goroutine calls it.
-func (p *preparation) postpone(request *tasks.Postponement) {
+// execution.Attempt.Postpone, and only the runner's goroutine calls it.
+func (p *preparation) postpone(request *execution.Postponement) {
 	p.postponed = &postponement{Postponement: request, resumed: make(chan struct{})}
 	p.a.w.stepAside(p.a, p.postponed)
 

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/reserved"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -17,7 +19,7 @@ func (w *Worker) Reservations() (uses []tasks.ResourceUse) {
 
 	list := w.reservationsLocked()
 	for _, name := range slices.Sorted(maps.Keys(list.Total())) {
-		if name != tasks.Beside {
+		if name != dispatch.Beside {
 			uses = append(uses, *list.Use(name, w.resources.have))
 		}
 	}
@@ -27,7 +29,7 @@ func (w *Worker) Reservations() (uses []tasks.ResourceUse) {
 func (w *Worker) reservationsLocked() (list reserved.List) {
 	for _, a := range w.attempts {
 		if a.needs != nil && a.share.isTaken {
-			list.Add(tasks.Line(cmp.Or(a.task.Owner, a.masterName)), a.needs)
+			list.Add(phrase.Line(cmp.Or(a.task.Owner, a.masterName)), a.needs)
 		}
 	}
 	return list

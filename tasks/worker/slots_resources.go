@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/aspect/slotmark"
 	"github.com/scagent/scagent/tasks/internal/reserved"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -34,7 +36,7 @@ type unitKey struct {
 }
 
 // share is the part of the worker's resources that one attempt holds. slot, env, memoryBytes and
-// gpus are passed to the runner in tasks.Attempt.
+// gpus are passed to the runner in execution.Attempt.
 type share struct {
 	isTaken     bool // the attempt holds its share now
 	units       []unitKey
@@ -92,7 +94,7 @@ func (r *resources) take(a *attempt) {
 
 	if a.task.UsesSlot {
 		s.unnumbered = cmp.Or(s.unnumbered, a.task) // a postponed attempt may get another slot
-		own, _ := s.unnumbered.WithSlot(s.slot)
+		own, _ := slotmark.Fill(*s.unnumbered, s.slot)
 		a.task = &own
 	}
 
@@ -113,7 +115,7 @@ func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 			s.memoryBytes = amount
 			lists[variable] = []string{strconv.FormatInt(amount, 10)}
 		}
-		if name == tasks.Memory || name == tasks.Beside {
+		if name == tasks.Memory || name == dispatch.Beside {
 			continue
 		}
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -19,11 +21,11 @@ func needing(need string, slots int) func(*wire.Offer) {
 // holding runs attempts until the test ends them. Their numbers must differ.
 type holding struct {
 	mu       sync.Mutex
-	attempts map[uint32]*tasks.Attempt
+	attempts map[uint32]*execution.Attempt
 	ends     map[uint32]context.CancelFunc
 }
 
-func (h *holding) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (h *holding) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	h.mu.Lock()
 	h.attempts[a.N] = a
 	ctx, h.ends[a.N] = context.WithCancel(ctx)
@@ -34,14 +36,14 @@ func (h *holding) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 // withResources runs a test on a worker with two GPUs.
 func withResources(t *testing.T, slots int, test func(*testing.T, *rig, *holding)) {
-	h := &holding{attempts: map[uint32]*tasks.Attempt{}, ends: map[uint32]context.CancelFunc{}}
+	h := &holding{attempts: map[uint32]*execution.Attempt{}, ends: map[uint32]context.CancelFunc{}}
 	configure := func(c *Config) {
 		c.Runners[tasks.Command] = h
 		c.GPUCards = []string{"a", "b"}
 		c.GPUEnv = func(numbers []int) map[string]string { return map[string]string{"V": []string{"a", "b"}[numbers[0]]} }
 	}
 	inRig(t, slots, configure, func(t *testing.T, r *rig) {
-		r.w.SetResources(tasks.Resources{tasks.GPU: 2, tasks.Memory: 8e9, tasks.Beside: 2}, []int{0, 1})
+		r.w.SetResources(tasks.Resources{tasks.GPU: 2, tasks.Memory: 8e9, dispatch.Beside: 2}, []int{0, 1})
 		test(t, r, h)
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/clockstep"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -59,13 +60,13 @@ func (w *Worker) List() []Listed {
 
 	// A long command takes time to quote, so this happens without the lock.
 	for i, t := range specs {
-		list[i].Owner = tasks.Line(t.Owner)
-		list[i].Name = tasks.Line(t.RunName)
+		list[i].Owner = phrase.Line(t.Owner)
+		list[i].Name = phrase.Line(t.RunName)
 		list[i].Command = t.Line()
 		list[i].Kind = t.Kind
 	}
 	for i, read := range waitReasons {
-		list[i].Waiting = tasks.Line(read())
+		list[i].Waiting = phrase.Line(read())
 	}
 
 	slices.SortFunc(list, func(a, b Listed) int {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -45,7 +46,7 @@ func TestEndedAttemptsAreLoggedWithoutEnvironment(t *testing.T) {
 	}
 	inRig(t, 1, func(c *Config) {
 		c.Logger, c.User = log.New(&said, "", 0), "nobody"
-		run := runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		run := runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(1500 * time.Millisecond) // of the bubble
 			return ends[a.N]
 		})
@@ -82,7 +83,7 @@ func TestEndedAttemptsAreLoggedWithoutEnvironment(t *testing.T) {
 func TestStatsCountRunTimesByKindAndCode(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
 		c.MaxQueued = 2
-		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			a.Stdout.Write([]byte("hello"))
 			time.Sleep(time.Duration(a.N) * time.Second) // of the bubble
 			return tasks.Outcome{Code: map[uint32]tasks.Code{3: tasks.Failed}[a.N]}

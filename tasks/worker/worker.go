@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/observe/history"
@@ -23,6 +24,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/uptime"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
@@ -30,7 +32,7 @@ import (
 // Runner runs the attempts of one kind. Run returns when nothing of the attempt runs any more.
 // The worker sets Started and Finished of the outcome, unless Run has set more exact times.
 type Runner interface {
-	Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome
+	Run(ctx context.Context, a *execution.Attempt) tasks.Outcome
 }
 
 // IdleProcesses are processes that runners keep for later attempts. They hold resources that the worker counts as free.
@@ -38,7 +40,7 @@ type IdleProcesses interface {
 	// MakeRoom ends the idle processes that hold resources which attempt a needs, and waits for
 	// them to exit. If a needs memory, it also ends the ones that don't fit into freeMemoryBytes.
 	// Processes that could run a itself are kept.
-	MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64)
+	MakeRoom(ctx context.Context, a *execution.Attempt, freeMemoryBytes int64)
 	// AllowIdle(false) ends them all, and no process is kept until AllowIdle(true). It must not block.
 	AllowIdle(allowed bool)
 }
@@ -113,7 +115,7 @@ type Config struct {
 	Retain           time.Duration
 	MaxRetained      int
 	MaxRetainedBytes int
-	// NoMemoryLimit returns why the runner of a kind does not enforce tasks.Attempt.MemoryBytes, or "". It may be nil.
+	// NoMemoryLimit returns why the runner of a kind does not enforce execution.Attempt.MemoryBytes, or "". It may be nil.
 	NoMemoryLimit func(tasks.Kind) string
 
 	// Clock measures how long outcomes are kept. Default: a clock that starts with New, or
@@ -135,7 +137,7 @@ type Config struct {
 	// Cache is where Open stores the blobs that it has fetched. If it is set, inputs are prefetched
 	// before their attempts run. Default: none.
 	Cache prefetch.Cache
-	// IsPinned is passed on as tasks.Attempt.IsPinned. Default: none.
+	// IsPinned is passed on as execution.Attempt.IsPinned. Default: none.
 	IsPinned func(hash string) bool
 	// Budget manages disk space. It keeps the files that the tasks of a job share, and frees space
 	// for attempts. Default: none.
@@ -393,7 +395,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	case !w.draining:
 		return ErrResumed
 	case w.holders > 0:
-		return fmt.Errorf("drain: %d %s still running: %w", w.holders, tasks.Plural(w.holders, "task is", "tasks are"), context.Cause(ctx))
+		return fmt.Errorf("drain: %d %s still running: %w", w.holders, phrase.Plural(w.holders, "task is", "tasks are"), context.Cause(ctx))
 	case !w.drainedLocked():
 		return fmt.Errorf("drain: a task's output or files are still being downloaded: %w", context.Cause(ctx))
 	}

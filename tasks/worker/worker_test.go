@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -53,7 +54,7 @@ func TestAtMostOnceAttemptStopsAfterLease(t *testing.T) {
 	var once, other time.Duration
 	start := time.Now()
 	inRig(t, 2, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			<-ctx.Done()
 			if a.N == 1 {
 				once = time.Since(start)
@@ -85,7 +86,7 @@ func TestAtMostOnceAttemptStopsAfterLease(t *testing.T) {
 func TestStartedAttemptOutlivesItsTimeInQueue(t *testing.T) {
 	for range 20 { // the order of the two timers differs
 		inRig(t, 1, func(c *Config) {
-			c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 				select {
 				case <-ctx.Done():
 					t.Error("it was stopped as soon as it had started")
@@ -108,7 +109,7 @@ func TestMastersShareSlotsInTurn(t *testing.T) {
 	var mu sync.Mutex
 	var order []string
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			mu.Lock()
 			order = append(order, string(a.ID[:1]))
 			mu.Unlock()
@@ -148,7 +149,7 @@ func TestRecallReturnsOnlyQueuedAttempts(t *testing.T) {
 
 func TestReattachStopsUnnamedAttempts(t *testing.T) {
 	inRig(t, 2, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			fmt.Fprint(a.Stdout, "hello")
 			if a.N == 1 {
 				time.Sleep(time.Second) // of the bubble
@@ -192,7 +193,7 @@ func TestReattachStopsUnnamedAttempts(t *testing.T) {
 // Runners need not measure the time of an attempt.
 func TestOutcomeHasTimeOfRunner(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome {
 			time.Sleep(3 * time.Second) // of the bubble
 			return tasks.Outcome{}
 		})
@@ -208,7 +209,7 @@ func TestOutcomeHasTimeOfRunner(t *testing.T) {
 
 func TestTimeoutStopsAttempt(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			<-ctx.Done()
 			var why *tasks.StopError
 			if errors.As(context.Cause(ctx), &why) && why.Reason == tasks.StopTimeout {
@@ -266,7 +267,7 @@ func TestUnrunnableOffersAreRejected(t *testing.T) {
 // Messages that do not fit the phase of an attempt are answered or ignored, and change nothing.
 func TestLateMessagesChangeNothing(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} })
+		c.Runners[tasks.Command] = runFunc(func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} })
 	}, func(t *testing.T, r *rig) {
 		l, h := r.link("a")
 		offer(l, "a", 1)
@@ -306,7 +307,7 @@ func TestQueueIsBounded(t *testing.T) {
 
 func TestDrainRejectsQueuedAndWaitsForRunning(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
-		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			time.Sleep(10 * time.Second) // of the bubble
 			return tasks.Outcome{}
 		})
@@ -336,7 +337,7 @@ func TestIndexNeverOverflows(t *testing.T) {
 		want = "result 1 refused"
 	}
 
-	check := runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	check := runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if int64(a.Index) != 1<<31 {
 			t.Errorf("the attempt has the index %d", a.Index)
 		}
@@ -353,7 +354,7 @@ func TestIndexNeverOverflows(t *testing.T) {
 }
 
 func TestKillEndsShippedCall(t *testing.T) {
-	deaf := runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	deaf := runFunc(func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		select {
 		case <-a.Kill:
 		case <-time.After(30 * time.Second):

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -141,7 +142,7 @@ var details = []struct {
 		wantError(err, context.DeadlineExceeded)
 		c.wantEnd(id, "done")
 
-		for _, unknown := range []tasks.ID{id.Plus(1000), {}} {
+		for _, unknown := range []tasks.ID{taskid.Plus(id, 1000), {}} {
 			_, err = u.jobs.Wait(u.ctx, unknown)
 			wantError(err, tasks.ErrUnknown)
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // start is one start of a program or a setup.
@@ -69,7 +70,7 @@ const runTime = time.Second
 //	cat FILE…     prints the files
 //	copy FROM TO  copies a directory
 //	flaky         fails if it is the first program of its cell
-func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h host) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	isFirst := h.programs.add(*a.Task)
 	if !wake.Wait(ctx, time.After(runTime)) {
 		return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // step is the running time after which a program prints a line and saves its state.
@@ -56,7 +57,7 @@ func (p *program) String() string {
 }
 
 // RunProgram runs the command "work TASK".
-func (h *host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h *host) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	w := h.world
 	p := &program{task: w.tasks[spec.Argv[1]], host: h, attempt: uint32(a.N), began: w.now(), resumed: readState(spec.Dir)}
 	w.add(p)

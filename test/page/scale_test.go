@@ -14,6 +14,8 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/ui"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -32,13 +34,13 @@ type crowd struct {
 }
 
 func newCrowd(t *testing.T) *crowd {
-	c := &crowd{Backend: apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} })}
+	c := &crowd{Backend: apitest.New(t, func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} })}
 	for i := range manyMembers {
 		c.members = append(c.members, api.Member{ID: fmt.Sprintf("node%022d", i), Name: fmt.Sprintf("worker-%d", i), Addr: "10.0.0.1", Port: 44201, Roles: []string{"worker"}, Status: "alive", Available: i%50 != 0,
 			Slots: 8, Busy: i % 9, Data: json.RawMessage(`{"zone":"north","rack":` + strconv.Itoa(i/40) + `}`), Facts: json.RawMessage(`{"os":"linux","arch":"amd64","cpus":8,"memory":67557654528,"hostname":"h","load":3.5}`)})
 	}
 	c.members[501].Facts = json.RawMessage(`{"cpus":2,"load":26}`)
-	ids, err := tasks.NewIDs("aaaaaaaa")
+	ids, err := taskid.NewGenerator("aaaaaaaa")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +67,7 @@ func (c *crowd) Runs(limit int) []master.Summary {
 	list := []master.Summary{c.run}
 	for i := range limit - 1 {
 		at := c.run.QueuedAt.Add(-time.Minute)
-		list = append(list, master.Summary{Run: c.run.Run.Plus(2*manyTasks + i), Line: "true", Counts: master.Counts{Done: 1}, QueuedAt: at, StartedAt: at, FinishedAt: at})
+		list = append(list, master.Summary{Run: taskid.Plus(c.run.Run, 2*manyTasks+i), Line: "true", Counts: master.Counts{Done: 1}, QueuedAt: at, StartedAt: at, FinishedAt: at})
 	}
 	return list
 }
@@ -90,11 +92,11 @@ func (c *crowd) at(id tasks.ID) int {
 }
 
 func (c *crowd) Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return c.some(c.tasks[c.at(after.Follow()):], states, limit)
+	return c.some(c.tasks[c.at(taskid.Follow(after)):], states, limit)
 }
 
 func (c *crowd) NewestTasks(_ tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return c.TasksBefore(c.tasks[manyTasks-1].ID.Follow(), states, limit)
+	return c.TasksBefore(taskid.Follow(c.tasks[manyTasks-1].ID), states, limit)
 }
 
 func (c *crowd) TasksBefore(before tasks.ID, states []tasks.State, limit int) []tasks.Result {

@@ -9,11 +9,12 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // failsTwice prints the number of its attempt, except in the second. Only the third succeeds.
-func failsTwice(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func failsTwice(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.N != 2 {
 		fmt.Fprint(a.Stdout, "attempt ", a.N)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // withCaller returns a copy of r whose context uses find to identify the caller.
@@ -42,5 +43,5 @@ func withForwardedCaller(r *http.Request, node string) *http.Request {
 // nameInHeader returns the unescaped value of a header, or "" if it is missing or invalid.
 func nameInHeader(r *http.Request, header string) string {
 	name, _ := url.QueryUnescape(r.Header.Get(header))
-	return tasks.Line(name)
+	return phrase.Line(name)
 }

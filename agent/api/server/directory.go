@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 )
 
 // Directory describes the members of a pool in the forms that API clients and trackers need. Its
@@ -53,7 +54,7 @@ func (d *Directory) Member(m *membership.Member) api.Member {
 
 	if len(m.Document.Resources) > 0 {
 		out.Resources = maps.Clone(m.Document.Resources)
-		delete(out.Resources, tasks.Beside)
+		delete(out.Resources, dispatch.Beside)
 	}
 
 	if out.Resources[tasks.GPU] > 0 {

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -86,7 +86,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 				e = api.Event{Seq: e.Seq, Time: e.Time, Event: api.EventMissed, Missed: 1}
 				encoder(&data).Encode(e) // cannot fail for this event
 			}
-			ok = send("id: %d\nevent: %s\ndata: %s\n", e.Seq, tasks.Clean(e.Event), &data) // the data ends with a newline
+			ok = send("id: %d\nevent: %s\ndata: %s\n", e.Seq, phrase.Clean(e.Event), &data) // the data ends with a newline
 		case errors.Is(err, errIdle):
 			ok = send(":\n\n")
 		default:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -33,7 +34,7 @@ func TestOnlyLargeOutputIsSentInBatches(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := apitest.New(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+				b := apitest.New(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 					for range writes {
 						a.Stdout.Write(make([]byte, c.bytes))
 						time.Sleep(200 * time.Microsecond)

@@ -18,12 +18,13 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // run runs a command of the tests: "echo TEXT", "exit", "hold" until it is stopped, or
 // "cat" for its standard input.
-func run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.Task.Kind == tasks.Function {
 		return tasks.Outcome{Value: []byte(`{"args":` + string(a.Task.Args[0]) + `}`), Encoding: tasks.JSON}
 	}
@@ -259,7 +260,7 @@ func TestCancel(t *testing.T) {
 }
 
 func TestKeptOutputOfRunningTask(t *testing.T) {
-	b := apitest.New(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	b := apitest.New(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		io.WriteString(a.Stdout, "before\n")
 		io.WriteString(a.Stderr, "yes\n")
 		return run(ctx, a)

@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestPagesOfJobsHaveNewestResultsAtFirstIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mended atomic.Bool
-		b := apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		b := apitest.NewDurable(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			if mended.Load() {
 				return tasks.Outcome{}
 			}

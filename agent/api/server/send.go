@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // sendEvent sends an event on the bus. If the event asks for replies, it streams them as the
@@ -70,7 +71,7 @@ func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req api.S
 		err := e.Encode(reply)
 		if invalid, ok := errors.AsType[*json.MarshalerError](err); ok {
 			// A reply that JSON cannot express, such as a NaN from a Go program, fails only its own line.
-			err = e.Encode(api.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply can't be encoded as JSON: " + tasks.Clean(invalid.Err.Error())})
+			err = e.Encode(api.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply can't be encoded as JSON: " + phrase.Clean(invalid.Err.Error())})
 		}
 		if err != nil {
 			return err

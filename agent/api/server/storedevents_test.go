@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -45,7 +46,7 @@ func (w *largestWrite) Write(b []byte) (int, error) {
 
 func TestStoredEventsAreNotCollectedInMemory(t *testing.T) {
 	const each, n = 50 << 10, 40
-	b := apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	b := apitest.NewDurable(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Stdout.Write(bytes.Repeat([]byte("x"), each))
 		return tasks.Outcome{}
 	})

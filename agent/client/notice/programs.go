@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -70,20 +71,20 @@ func (r *reading) readPrograms() {
 
 	// With -env PATH, programs normally come from a home directory, so that doesn't explain a failure.
 	if name := r.cause.ProgramInHome; name != "" && !r.HasPath {
-		r.add(ProgramInHome, "%s is installed in a home directory %s, but tasks get an empty home directory; hint: if it needs its files there, add -host-home", tasks.Shorten(name, 80), place)
+		r.add(ProgramInHome, "%s is installed in a home directory %s, but tasks get an empty home directory; hint: if it needs its files there, add -host-home", phrase.Shorten(name, 80), place)
 	}
 
 	if name := r.skippedProgram(); name != "" {
 		r.readSkippedProgram(name, place)
 	} else if name := r.causeOfFailure(); name != "" {
-		r.add(NoProgram, "%s is missing %s%s", tasks.Shorten(name, 80), place, r.adviceOn(name))
+		r.add(NoProgram, "%s is missing %s%s", phrase.Shorten(name, 80), place, r.adviceOn(name))
 	}
 }
 
 // readSkippedProgram reports that a command was started although its worker lacks a program. Only a
 // success shows that the command went on without it.
 func (r *reading) readSkippedProgram(name, place string) {
-	missing := tasks.Shorten(name, 80) + " is missing " + place
+	missing := phrase.Shorten(name, 80) + " is missing " + place
 
 	switch {
 	case r.task.State == tasks.StateDone:

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // reading collects the notices of one task.
@@ -78,7 +79,7 @@ func (r *reading) readFiles() {
 	case cause.DiscardedFile != "":
 		r.readDiscardedFile(cause.DiscardedFile)
 	case cause.StrayFile != "":
-		r.readStrayFile(tasks.Shorten(cause.StrayFile, 200))
+		r.readStrayFile(phrase.Shorten(cause.StrayFile, 200))
 	case cause.MissingOutputDir != "":
 		r.add(MissingOutputDir, "the directory %s doesn't exist on the worker; hint: create it with mkdir -p in your command, or add -relative to create the parents of each -out",
 			shownFile(cause.MissingOutputDir))
@@ -118,4 +119,4 @@ func (r *reading) readStrayFile(name string) {
 		name, r.task.Worker, advice)
 }
 
-func shownFile(name string) string { return tasks.QuoteWord(tasks.Shorten(name, 200)) }
+func shownFile(name string) string { return tasks.QuoteWord(phrase.Shorten(name, 200)) }

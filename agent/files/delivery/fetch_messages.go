@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // NothingFetched returns the error for a fetch that found no file to write. patterns are the
@@ -16,7 +17,7 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made fi
 	open := run.Queued + run.Running
 	later := ""
 	if open > 0 {
-		later = fmt.Sprintf("; note: %d of its tasks %s finished yet", open, tasks.Plural(open, "hasn't", "haven't"))
+		later = fmt.Sprintf("; note: %d of its tasks %s finished yet", open, phrase.Plural(open, "hasn't", "haven't"))
 	}
 
 	switch {

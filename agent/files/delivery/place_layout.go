@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/label"
-	"github.com/scagent/scagent/tasks"
+	taskoutputs "github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -78,7 +78,7 @@ func (r *Receiver) planOf(e *api.StreamEvent) (Plan, error) {
 		if name == FollowedPlace && r.cfg.Purpose.UsesFollowedPlace(r.cfg.DirIsChosen) {
 			name = ""
 		}
-		if name == tasks.CheckpointPlace || name == TempPlace || name == FollowedPlace {
+		if name == taskoutputs.CheckpointPlace || name == TempPlace || name == FollowedPlace {
 			continue
 		}
 

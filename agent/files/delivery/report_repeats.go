@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/files/delivery/note"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxDecidedNotes limits how many notes from note.Decided a Receiver reports, because every task of
@@ -48,5 +48,5 @@ func (r *repeats) summary() []note.Note {
 	if n == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.Saved, "%d more %s like those above", n, tasks.Plural(n, "task has a warning", "tasks have warnings"))}
+	return []note.Note{note.New(note.Saved, "%d more %s like those above", n, phrase.Plural(n, "task has a warning", "tasks have warnings"))}
 }

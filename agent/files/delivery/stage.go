@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // stage downloads all files of a task into temporary directories, before any of them is moved to
@@ -102,7 +103,7 @@ func (s *stage) receive(ctx context.Context) error {
 
 	for i := range outputs {
 		if err := s.receiveSingle(ctx, &outputs[i]); err != nil {
-			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(outputs[i].FullName(), 200), err)}
+			return writeError{fmt.Errorf("%s: %w", phrase.Shorten(outputs[i].FullName(), 200), err)}
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // TreeSource is implemented by a Source that sends many temporary files in one answer.
@@ -66,7 +67,7 @@ func (s *stage) stageEqual(files []api.OutputStatus, data []byte) error {
 			err = s.stageFile(s.add(entryOf(&f)), fill)
 		}
 		if err != nil {
-			return writeError{fmt.Errorf("%s: %w", tasks.Shorten(f.FullName(), 200), err)}
+			return writeError{fmt.Errorf("%s: %w", phrase.Shorten(f.FullName(), 200), err)}
 		}
 	}
 	return nil

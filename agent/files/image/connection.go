@@ -14,8 +14,8 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/agent/files/image/internal/trust"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/errno"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // This file configures the connections to a registry, and explains their failures.
@@ -53,7 +53,7 @@ func (r *registry) explainTLS(err error) error {
 	dir := trust.ThisHost().CertificateDir(r.settingsName())
 
 	if unverified, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		cause := tasks.Line(strings.TrimPrefix(unverified.Err.Error(), "x509: "))
+		cause := phrase.Line(strings.TrimPrefix(unverified.Err.Error(), "x509: "))
 		return fmt.Errorf("%s isn't trusted: %s; hint: %s%s", server, cause, remedyForCertificate(unverified.Err, dir), r.ignoredSettings())
 	}
 
@@ -83,12 +83,12 @@ func remedyForCertificate(err error, dir string) string {
 
 func (r *registry) explainNetwork(err error) error {
 	server := r.failedServer(err)
-	cause := tasks.Line(lastCause(err).Error())
+	cause := phrase.Line(lastCause(err).Error())
 	isFirstContact := r.client == nil
 
 	var network *net.OpError
 	if errors.As(err, &network) {
-		cause = tasks.Line(network.Err.Error())
+		cause = phrase.Line(network.Err.Error())
 	}
 
 	switch {
@@ -127,7 +127,7 @@ func (r *registry) ignoredSettings() string {
 	if len(r.settings.Ignored) == 0 {
 		return ""
 	}
-	return " (ignored: " + tasks.OneLine(r.settings.Ignored[0].Error(), maxReasonBytes) + ")"
+	return " (ignored: " + phrase.OneLine(r.settings.Ignored[0].Error(), maxReasonBytes) + ")"
 }
 
 // failedServer returns the name, for use in messages, of the server whose request failed with err.

@@ -12,12 +12,14 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestPlatformsAreThoseOfTheWorkersThatMatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} }) // its own workers run no images
+		b := apitest.New(t, func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} }) // its own workers run no images
 		b.Pool = []api.Member{{Facts: []byte(`{"arch":"other"}`)}}
 		c := client.ForHandler(server.NewHandler(b, server.Options{}))
 		defer c.Close()
@@ -32,7 +34,7 @@ func TestPlatformsAreThoseOfTheWorkersThatMatch(t *testing.T) {
 		check(tasks.Target{}, "linux/"+runtime.GOARCH, "linux/other")
 
 		for name, platform := range map[string]string{"a": amd64, "b": arm64} {
-			b.Update(tasks.Worker{ID: strings.Repeat(name, 32), Boot: "1", Name: name, Slots: 1, Available: true, Known: true,
+			b.Update(dispatch.Worker{ID: strings.Repeat(name, 32), Boot: "1", Name: name, Slots: 1, Available: true, Known: true,
 				Kinds: []tasks.Kind{tasks.Command}, Setups: true, Images: platform})
 		}
 		check(tasks.Target{}, amd64, arm64)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxReasonBytes limits the reason that a registry gives.
@@ -74,7 +74,7 @@ func (r *registry) server(host string) string {
 	if host == r.host() {
 		return host
 	}
-	return fmt.Sprintf("%s (a server of %s)", tasks.Line(host), r.host())
+	return fmt.Sprintf("%s (a server of %s)", phrase.Line(host), r.host())
 }
 
 func (r *registry) remedyForLimit() string {
@@ -96,7 +96,7 @@ func (r *registry) explainRefusedLogin(reason string) error {
 		return fmt.Errorf("%s rejected your login or has no such image%s; hint: check the name, or log in again with: docker login %[1]s", r.host(), reason)
 	case r.absentHelper != "":
 		return fmt.Errorf("%s; note: %s lists the credential helper %s, which isn't installed; hint: install it, or remove it from that file and log in with: docker login %s",
-			cause, configurationFile(), tasks.Line(r.absentHelper), r.host())
+			cause, configurationFile(), phrase.Line(r.absentHelper), r.host())
 	}
 	return fmt.Errorf("%s; hint: check the name, or log in with: docker login %s", cause, r.host())
 }
@@ -112,7 +112,7 @@ func reasonOf(refusal *transport.Error) string {
 	if len(messages) == 0 {
 		reason = messageIn(bodyOf(*refusal))
 	}
-	return tasks.OneLine(reason, maxReasonBytes)
+	return phrase.OneLine(reason, maxReasonBytes)
 }
 
 // bodyOf returns the body of an error response that isn't in the distribution specification's

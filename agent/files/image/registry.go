@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/image/internal/trust"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // manifestTypes is the Accept header for manifest requests.
@@ -41,7 +42,7 @@ func openRegistry(ctx context.Context, s *Source) (origin, error) {
 	if !s.Anonymous {
 		var err error
 		if login, r.absentHelper, err = findLogin(ctx, repository); err != nil {
-			return nil, fmt.Errorf("can't read the credentials for %s: %s", r.host(), tasks.Line(err.Error()))
+			return nil, fmt.Errorf("can't read the credentials for %s: %s", r.host(), phrase.Line(err.Error()))
 		}
 	}
 	r.hasLogin = login != authn.Anonymous

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Source is an image that has not been read yet.
@@ -142,7 +143,7 @@ func (s *Source) fetch(ctx context.Context, platforms []string, to api.LayerStor
 	if err != nil {
 		return nil, err
 	}
-	image.Name = tasks.Line(s.name)
+	image.Name = phrase.Line(s.name)
 
 	if to == nil {
 		return image, nil

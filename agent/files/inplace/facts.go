@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/project/gitdir"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -60,7 +61,7 @@ func (s *subject) holds(fact decide.Fact) bool {
 	case decide.IsDoubtful:
 		return v.IsDoubtful
 	case decide.InCache:
-		return v.project.IsInCacheDir(s.name) || v.isInCache(s.name)
+		return project.IsInCacheDir(v.project, s.name) || v.isInCache(s.name)
 	case decide.StaysInGit:
 		return s.staysInGit()
 	case decide.IsGitIndex:

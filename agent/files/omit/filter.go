@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // adviceTimeout limits how long git may take for one directory when its answer is needed only for a
@@ -178,7 +178,7 @@ func (w *Walk) askGit(dir, sub string) *scope {
 	switch {
 	case err == nil:
 	case w.filter.gitignore:
-		w.err = fmt.Errorf("-gitignore can't list the ignored files in %s: %w; hint: fix that, or use -exclude instead", tasks.Shorten(dir, 200), err)
+		w.err = fmt.Errorf("-gitignore can't list the ignored files in %s: %w; hint: fix that, or use -exclude instead", phrase.Shorten(dir, 200), err)
 	case exists(filepath.Join(dir, ".gitignore")):
 		w.findings.unknown = fmt.Sprintf("the files listed in the .gitignore of %s are uploaded too (%v)", dir, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -17,7 +18,7 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		r := ParseRecord(s)
 		again := ParseRecord(r.String())
-		mayBeCut := len(s) > tasks.MaxPackingBytes/4 && !again.Complete
+		mayBeCut := len(s) > api.MaxPackingBytes/4 && !again.Complete
 		if !mayBeCut && !reflect.DeepEqual(r, again) {
 			t.Errorf("%+v came back as %+v", r, again)
 		}

@@ -8,15 +8,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // CheckPatterns returns an error for the first value of -exclude that is not a pattern.
 func CheckPatterns(patterns []string) error {
 	for _, x := range patterns {
 		if _, err := path.Match(x, ""); err != nil || strings.Trim(x, "/") == "" {
-			return fmt.Errorf("invalid -exclude %q: expected a pattern such as node_modules or *.o", tasks.Shorten(x, 80))
+			return fmt.Errorf("invalid -exclude %q: expected a pattern such as node_modules or *.o", phrase.Shorten(x, 80))
 		}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // Record holds the options with which a job's directories were packed, so that a retry can use the
@@ -46,7 +46,7 @@ func ParseRecord(text string) Record {
 	}
 }
 
-// String encodes the record as a URL query. If that would exceed tasks.MaxPackingBytes, it drops
+// String encodes the record as a URL query. If that would exceed api.MaxPackingBytes, it drops
 // patterns and marks the record as incomplete.
 func (r Record) String() string {
 	values := url.Values{"exclude": r.Exclude, "links": {r.Links}, "dir": r.dirs, "placed": r.placed}
@@ -64,7 +64,7 @@ func (r Record) String() string {
 	}
 
 	for _, key := range []string{"dir", "placed", "exclude"} {
-		if len(values.Encode()) <= tasks.MaxPackingBytes {
+		if len(values.Encode()) <= api.MaxPackingBytes {
 			break
 		}
 		values.Del(key)

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // findings collects what the walks from Filter.Survey have seen, for Report.
@@ -75,7 +75,7 @@ func (f *Filter) Report(note func(string), remedy string) {
 
 	for _, text := range f.exclude {
 		if problem := found.problemOf(text); problem != "" {
-			found.say(note, text, fmt.Sprintf("-exclude %q%s", tasks.Shorten(text, 80), problem))
+			found.say(note, text, fmt.Sprintf("-exclude %q%s", phrase.Shorten(text, 80), problem))
 		}
 	}
 }
@@ -87,13 +87,13 @@ func (f *Filter) ReportUnmatched(note func(string)) {
 	for _, text := range f.exclude {
 		if !f.findings.matched[text] && !f.findings.said[text] {
 			f.findings.said[text] = true
-			unmatched = append(unmatched, fmt.Sprintf("%q", tasks.Shorten(text, 80)))
+			unmatched = append(unmatched, fmt.Sprintf("%q", phrase.Shorten(text, 80)))
 		}
 	}
 
 	if len(unmatched) > 0 {
 		note(fmt.Sprintf("-exclude %s %s no file in the -in directories and patterns",
-			strings.Join(unmatched, ", "), tasks.Plural(len(unmatched), "matches", "match")))
+			strings.Join(unmatched, ", "), phrase.Plural(len(unmatched), "matches", "match")))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func (b *Builder) readScript() error {
@@ -67,7 +68,7 @@ func (b *Builder) placeCode() ([]transfer.InputFile, error) {
 	case errors.Is(err, fs.ErrNotExist) && mayBeInRepository:
 		return nil, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("file %q doesn't exist; hint: give the path of the file that defines the function", tasks.Shorten(file, 200))
+		return nil, fmt.Errorf("file %q doesn't exist; hint: give the path of the file that defines the function", phrase.Shorten(file, 200))
 	case err != nil:
 		return nil, err
 	case !st.Mode().IsRegular():

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Expand replaces each pattern with the files that match it. A match is named by the input's Name,
@@ -137,7 +138,7 @@ func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer
 	}
 
 	err := g.Match(pattern)
-	shown := tasks.Shorten(in.Pattern, 200)
+	shown := phrase.Shorten(in.Pattern, 200)
 	if unreadable != nil && len(found) > 0 {
 		note(fmt.Sprintf("%s may match more files: %v", shown, unreadable))
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
@@ -24,7 +26,7 @@ func (b *Builder) missingOutputDirs(t *tasks.Task) (dirs []transfer.InputFile) {
 		return nil
 	}
 
-	for _, pattern := range t.CollectedOutputs() {
+	for _, pattern := range outputs.Collected(t) {
 		dir, _ := transfer.SplitPattern(path.Clean(pattern))
 		dir = path.Clean(dir)
 
@@ -73,7 +75,7 @@ func (b *Builder) RecordSources(t *tasks.Task) { recordSources(t, b.Sent) }
 
 func recordSources(t *tasks.Task, sent *tasks.Sent) {
 	if hasOutputs(t) && len(sent.Sources) > 0 {
-		t.SetSent(sent)
+		uploaded.SetSent(t, sent)
 	}
 }
 
@@ -154,7 +156,7 @@ func (b *Builder) placesInList(item *Item) (all places) {
 	}
 
 	if t.Checkpoint != nil {
-		all.set(tasks.CheckpointPlace, ownDir())
+		all.set(outputs.CheckpointPlace, ownDir())
 	}
 	return all
 }

@@ -270,7 +270,7 @@ func (b *Builder) placesInProject(item *Item) (all places) {
 		all.set(delivery.TempPlace, b.OutDir)
 	}
 	if item.Task.Checkpoint != nil && item.Seq > 0 {
-		all.set(tasks.CheckpointPlace, filepath.Join(b.OutDir, strconv.Itoa(item.Seq)))
+		all.set(outputs.CheckpointPlace, filepath.Join(b.OutDir, strconv.Itoa(item.Seq)))
 	}
 	return all
 }

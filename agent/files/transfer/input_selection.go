@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -165,9 +166,9 @@ func explainUnreadable(err error, in InputFile) error {
 }
 
 // NamedSources maps the names of files to their absolute paths. It omits the last ones if they
-// don't all fit in a tasks.Sources.
-func NamedSources(files []InputFile) tasks.Sources {
-	sources := tasks.Sources{}
+// don't all fit in a uploaded.Sources.
+func NamedSources(files []InputFile) uploaded.Sources {
+	sources := uploaded.Sources{}
 	for _, f := range files {
 		abs, err := filepath.Abs(f.Path)
 		if err != nil {

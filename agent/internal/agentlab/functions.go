@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/function"
 )
 
 type Pair struct{ A, B int }
@@ -59,8 +60,8 @@ type Gate struct {
 
 func (*Gate) FuncName() string { return "gate" }
 
-func (g *Gate) Handler() tasks.Handler {
-	return func(ctx context.Context, a *tasks.Attempt, _ []byte, _ tasks.Encoding) ([]byte, error) {
+func (g *Gate) Handler() function.Handler {
+	return func(ctx context.Context, _ []byte, _ tasks.Encoding) ([]byte, error) {
 		g.Mu.Lock()
 		g.Begun++
 		g.Mu.Unlock()

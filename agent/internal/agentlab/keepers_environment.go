@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 )
 
 // environmentJob is a detached job with a setup and an image. It stays queued, since no worker of a test network runs images.
@@ -46,7 +47,7 @@ func (p *KeptPool) SubmitEnvironment(c *client.Client, every string) environment
 	request := api.SubmitRequest{Task: task, Unmatched: true, Options: api.OptionsSpec{Every: every, WaitWorkersSeconds: &wait}}
 
 	var err error
-	job.Submitted, err = c.WithSources(tasks.Sources{"lock": "/project/lock"}).Submit(p.T.Context(), request)
+	job.Submitted, err = c.WithSources(uploaded.Sources{"lock": "/project/lock"}).Submit(p.T.Context(), request)
 	if err != nil {
 		p.T.Fatal(err)
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Path is the route on a node's port. GET lists the node's cache, and DELETE clears it.
@@ -65,7 +65,7 @@ func (s *Service) local(clears bool) api.HostCache {
 	for _, e := range kept[:min(len(kept), api.MaxCacheEntries)] {
 		cache.Entries = append(cache.Entries, api.CacheEntry{
 			Kind:    string(e.Kind),
-			Label:   tasks.Shorten(e.Label, maxLabelLength),
+			Label:   phrase.Shorten(e.Label, maxLabelLength),
 			Bytes:   e.Bytes,
 			LastUse: api.TimeOf(e.LastUse),
 			InUse:   e.InUse,
@@ -97,7 +97,7 @@ func joinPrograms(entries []budget.Entry) (joined []budget.Entry) {
 	if count == 0 {
 		return joined
 	}
-	all.Label = fmt.Sprintf("%d %s for -image mine", count, tasks.Plural(count, "file", "files"))
+	all.Label = fmt.Sprintf("%d %s for -image mine", count, phrase.Plural(count, "file", "files"))
 	return append(joined, all)
 }
 

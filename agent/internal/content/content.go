@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
@@ -114,7 +115,7 @@ func (s *Store) Close() error {
 // Fetch opens the content c for a runner, downloading it if necessary. node is the master of the
 // task that refers to c.
 func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error) {
-	if c.Size == tasks.StreamSize {
+	if c.Size == execution.StreamSize {
 		return s.openStream(ctx, node, c.Blob)
 	}
 	if block.IsName(c.Blob) {
@@ -257,7 +258,7 @@ func (s *Store) Hold(c *tasks.Content) {
 		s.want(c, 1)
 		return
 	}
-	if c.Size == tasks.StreamSize {
+	if c.Size == execution.StreamSize {
 		s.Streams.Hold(c.Blob)
 		return
 	}
@@ -272,7 +273,7 @@ func (s *Store) Hold(c *tasks.Content) {
 
 // Sync returns once c has been flushed to disk.
 func (s *Store) Sync(c *tasks.Content) error {
-	if c.Size == tasks.StreamSize {
+	if c.Size == execution.StreamSize {
 		return nil // a stream ends with its writer
 	}
 	return s.Blobs.Sync(c.Blob)
@@ -283,7 +284,7 @@ func (s *Store) Release(c *tasks.Content) {
 	switch {
 	case c.Holder != "":
 		s.want(c, -1)
-	case c.Size == tasks.StreamSize:
+	case c.Size == execution.StreamSize:
 		s.Streams.Release(c.Blob)
 	case block.IsName(c.Blob):
 		s.blocks.Release(c.Blob)

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // maxTempChecks is how many files Missing checks at once.
@@ -67,7 +68,7 @@ func (s *Store) isLost(ctx context.Context, c *tasks.Content) (bool, error) {
 		return false, f.Close()
 	}
 
-	var failure *tasks.TempError
+	var failure *execution.TempError
 	if errors.As(err, &failure) && failure.Lost {
 		return true, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/leftover"
 )
@@ -31,7 +32,7 @@ func (s *Store) KeepTemp(ctx context.Context, path string) (tasks.Content, error
 }
 
 // fetchTemp fetches a temporary file from its holder, or failing that from another node. The error
-// is a *tasks.TempError unless this node caused it. A sparse file stays sparse on Linux, but is
+// is a *execution.TempError unless this node caused it. A sparse file stays sparse on Linux, but is
 // transferred and charged to the cache at its full size.
 func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) (io.ReadCloser, error) {
 	f, err := s.fetchVerified(ctx, c.Holder, c)
@@ -99,13 +100,13 @@ func isOwnFailure(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, blob.ErrFull) || errors.Is(err, blob.ErrClosed)
 }
 
-func tempError(c *tasks.Content, err error) *tasks.TempError {
+func tempError(c *tasks.Content, err error) *execution.TempError {
 	lost := errors.Is(err, blob.ErrNotFound) || errors.Is(err, blob.ErrCorrupt)
-	return &tasks.TempError{Blob: c.Blob, Holder: c.Holder, Lost: lost, Err: err}
+	return &execution.TempError{Blob: c.Blob, Holder: c.Holder, Lost: lost, Err: err}
 }
 
 // openAtHolder opens c for reading directly from its holder, without storing it on this node. The
-// file is readable until ctx is done. Any error is a *tasks.TempError.
+// file is readable until ctx is done. Any error is a *execution.TempError.
 func (s *Store) openAtHolder(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
 	if c.Holder == s.Node {
 		f, _, err := s.Blobs.Get(c.Blob)

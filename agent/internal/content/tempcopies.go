@@ -11,7 +11,7 @@ import (
 
 // OpenTemp opens a temporary file for reading, without storing it on this node. It tries the holder
 // and the workers that got a copy for a later task. If they all fail, it returns the holder's
-// *tasks.TempError. The file is readable until ctx is done.
+// *execution.TempError. The file is readable until ctx is done.
 func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (_ io.ReadSeekCloser, failure error) {
 	for _, node := range s.tempSources(c) {
 		f, err := s.openAtHolder(ctx, &tasks.Content{Blob: c.Blob, Size: c.Size, Holder: node})

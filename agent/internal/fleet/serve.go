@@ -17,8 +17,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Path is the route on a node's port. A POST contains a api.HostChange, and is answered with a api.HostOutcome.
@@ -90,7 +90,7 @@ func describe(c api.HostChange) string {
 		return "drain"
 	case c.Data != nil:
 		text, _ := json.Marshal(c.Data) // it was decoded from JSON
-		return "data " + tasks.Shorten(string(text), 200)
+		return "data " + phrase.Shorten(string(text), 200)
 	case *c.Available.Available:
 		return "available on"
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // dialTimeout limits the time to connect to a loopback port, which can block if the server's
@@ -62,7 +63,7 @@ func (e *Entrance) log(use string, v Visitor, target slog.Attr, refusal error) {
 		event = "worker: " + use + " refused"
 	}
 
-	e.Logger.Info(event, "task", v.Task, logs.Quoted("node", v.Node), logs.Quoted("owner", tasks.Line(v.Owner)), target)
+	e.Logger.Info(event, "task", v.Task, logs.Quoted("node", v.Node), logs.Quoted("owner", phrase.Line(v.Owner)), target)
 }
 
 // Dial connects to a loopback port on this host. It tries both 127.0.0.1 and ::1, because a server

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Mounts tracks whether this host can run images, based on the policy and a probe. Until the first probe, it assumes that a Linux host can.
@@ -97,7 +98,7 @@ func (m *Mounts) Describe(d *membership.Document) {
 
 	if lack := m.NoImages(); lack != nil {
 		d.Images = ""
-		d.NoImages = tasks.Line(lack.Reason)
+		d.NoImages = phrase.Line(lack.Reason)
 	}
 }
 

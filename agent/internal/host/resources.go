@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/worker"
 )
@@ -80,9 +81,9 @@ func (r *Resources) current() (have tasks.Resources, gpus []int) {
 	have[tasks.GPU] = int64(len(gpus))
 	maps.DeleteFunc(have, func(_ string, n int64) bool { return n == 0 })
 
-	have[tasks.Beside] = tasks.MaxBeside
+	have[dispatch.Beside] = tasks.MaxBeside
 	if r.cfg.Policy.SlotRequired {
-		have[tasks.Beside] = 0
+		have[dispatch.Beside] = 0
 	}
 	return have, gpus
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // programHost is a test network (Config.Network) that also simulates the programs that tasks run. A
 // real process would stop the clock of a synctest bubble.
 type programHost interface {
-	RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome
+	RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome
 }
 
 // readsSnapshots reports whether n is a test network whose simulated programs can run in a snapshot
@@ -29,7 +30,7 @@ type hostRunner struct {
 	work workdir.Config
 }
 
-func (r *hostRunner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *hostRunner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	return workdir.Run(ctx, &r.work, a, func(_ *workdir.Dir, spec *process.Spec) tasks.Outcome {
 		shutDoor := process.DoorOf(ctx).Open(r.hostOfVisits(a, spec))
 		defer shutDoor()
@@ -40,7 +41,7 @@ func (r *hostRunner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 // hostOfVisits returns a process.Host that simulates the commands that exec runs inside an attempt,
 // as further programs on the programHost.
-func (r *hostRunner) hostOfVisits(a *tasks.Attempt, spec *process.Spec) process.Host {
+func (r *hostRunner) hostOfVisits(a *execution.Attempt, spec *process.Spec) process.Host {
 	return func(ctx context.Context, v *process.Visit) (process.Exit, error) {
 		if in, ok := v.Stdin.(io.Closer); ok {
 			stop := context.AfterFunc(ctx, func() { in.Close() })

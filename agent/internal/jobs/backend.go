@@ -65,7 +65,7 @@ type Backend interface {
 	// PackSize returns the size of a snapshot's layer without checking it against its hash, or 0 if
 	// the agent lacks it.
 	PackSize(hash string) int64
-	// OpenTemp opens a temporary file on the worker that holds it. Any error is a *tasks.TempError.
+	// OpenTemp opens a temporary file on the worker that holds it. Any error is a *execution.TempError.
 	OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error)
 	// OpenTempTree fetches small temporary files from the worker holder, packed as one tree of
 	// blobs.

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // BatchRequest describes a batch, apart from its tasks. The tasks are passed separately as a
@@ -48,13 +49,13 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 		options.ClientHalt = &halt
 	}
 
-	options.Command = tasks.Line(r.Command)
+	options.Command = phrase.Line(r.Command)
 	options.Durable = !options.Ephemeral && !r.InMemory
 	options.Detached = r.Detached
 	options.Ordered = r.Ordered
 	options.Rejoinable = r.Rejoinable && !r.Detached
 	options.Detachable = r.Detachable
-	options.Joblog = tasks.Line(r.Joblog)
+	options.Joblog = phrase.Line(r.Joblog)
 	options.Resumes = r.Resumes
 	options.Unmatched = r.Detached
 	r.addTo(&options)

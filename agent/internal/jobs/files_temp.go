@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/leftover"
 )
@@ -54,7 +55,7 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 
 	f, err := svc.backend.OpenTemp(ctx, tempOf(t, hash))
 
-	var missing *tasks.TempError
+	var missing *execution.TempError
 	switch {
 	case !errors.As(err, &missing):
 		return f, err

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // requestImages resolves the image references in one request. It resolves each reference only once,
@@ -79,7 +80,7 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 const maxImageErrorBytes = 1500
 
 func badImage(err error) error {
-	return &api.Error{Code: api.CodeImage, Message: tasks.OneLine(err.Error(), maxImageErrorBytes), Status: http.StatusBadRequest}
+	return &api.Error{Code: api.CodeImage, Message: phrase.OneLine(err.Error(), maxImageErrorBytes), Status: http.StatusBadRequest}
 }
 
 // allLayers claims to have each layer, so that a dry run fetches none.
@@ -132,7 +133,7 @@ func explainFullKeepers(err error, image, furtherRemedy string) error {
 	if !errors.Is(err, blob.ErrFull) {
 		return err
 	}
-	return fmt.Errorf("the keepers can't store the image %s: %w; hint: or store the job on this host with -keep here%s", tasks.Line(image), errors.Unwrap(err), furtherRemedy)
+	return fmt.Errorf("the keepers can't store the image %s: %w; hint: or store the job on this host with -keep here%s", phrase.Line(image), errors.Unwrap(err), furtherRemedy)
 }
 
 // checkBeforePull validates t with a placeholder image, so that an invalid task is rejected before

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // CheckAskKeepers returns an error if the pool has keepers, and this node has no right to ask them.
@@ -26,7 +27,7 @@ func (o *Owners) CheckAskKeepers() error {
 	var names []string
 	for _, m := range members {
 		if m.Traits.Has(membership.Keeper) {
-			names = append(names, tasks.Clean(m.Name))
+			names = append(names, phrase.Clean(m.Name))
 		}
 	}
 	slices.Sort(names)

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // call describes an operation as an HTTP API request, in case another node owns the job.
@@ -88,7 +88,7 @@ func successOf(res *http.Response, err error) (*http.Response, error) {
 // brokenAnswer returns the error for an answer of an owner that cannot be read.
 func brokenAnswer(err error) error {
 	message := fmt.Sprintf("the agent that stores the job sent an incomplete response: %v; hint: check the job with: scagent tasks", err)
-	return &api.Error{Code: api.CodeOwnerAway, Message: tasks.Clean(message), Status: http.StatusServiceUnavailable}
+	return &api.Error{Code: api.CodeOwnerAway, Message: phrase.Clean(message), Status: http.StatusServiceUnavailable}
 }
 
 // Rejection is an error response from another node. It wraps a *api.Error.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxPeerBytes limits the size of a response from another node that is read into memory.
@@ -66,7 +66,7 @@ func refusalOf(res *http.Response) error {
 	b, _ := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes)) // the status is enough
 	e := &api.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
 	json.Unmarshal(b, &api.ErrorBody{Error: e}) // may fail, since the port rejects some requests in plain text
-	e.Message = tasks.Clean(e.Message[:min(len(e.Message), 1000)])
+	e.Message = phrase.Clean(e.Message[:min(len(e.Message), 1000)])
 	return e
 }
 

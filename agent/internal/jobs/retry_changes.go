@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -41,7 +42,7 @@ func (c *retryChanges) changeTarget(t *tasks.Target) error {
 		}
 	}
 	return fmt.Errorf("%w: the job runs only on %s, which -except excludes; hint: choose other workers with -on or -where",
-		tasks.ErrNoMatch, tasks.Shorten(strings.Join(t.On, ","), 200))
+		tasks.ErrNoMatch, phrase.Shorten(strings.Join(t.On, ","), 200))
 }
 
 // targetOfRound returns the changed target of a batch. If -except excludes the workers that an earlier retry has named, the
@@ -73,7 +74,7 @@ func (c *retryChanges) changeImage(t *tasks.Task) error {
 	image := c.Image.Image()
 	if t.Entrypoint && lacksConfig(image) {
 		return api.BadRequest("the job uses its image's ENTRYPOINT, but %s was uploaded without a configuration; "+
-			"hint: use an image with an ENTRYPOINT, or submit the tasks again", tasks.Shorten(image.Name, 100))
+			"hint: use an image with an ENTRYPOINT, or submit the tasks again", phrase.Shorten(image.Name, 100))
 	}
 
 	t.Image = image

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/slotmark"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -63,7 +64,7 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string, syntax replaceme
 
 	filled := command(in)
 	if t.UsesSlot {
-		t.KeepSlotMarks(filled, command(in.WithMaskedSlotMarks()))
+		slotmark.KeepLiteral(t, filled, command(in.WithMaskedSlotMarks()))
 	}
 	setCommand(t, filled.Argv)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/slotmark"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -33,7 +34,7 @@ func TestNewCommandLeavesSlotMarkInInput(t *testing.T) {
 		{[]string{"x", "{%}", "{}"}, []string{"x", "3", "a{%}"}},
 	} {
 		replaceCommand(task, 0, c.argv, replacement.UnknownSyntax())
-		if got, _ := task.WithSlot(3); !slices.Equal(got.Argv, c.want) {
+		if got, _ := slotmark.Fill(*task, 3); !slices.Equal(got.Argv, c.want) {
 			t.Errorf("%q runs as %q, want %q", c.argv, got.Argv, c.want)
 		}
 	}

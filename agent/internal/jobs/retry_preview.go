@@ -15,6 +15,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -56,7 +58,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 		return none, svc.unknown(id, err)
 	}
 
-	preview := api.RetryPreview{Packing: again.Options.Packing, Syntax: again.Options.Syntax, Drafts: map[uint32]tasks.Draft{}}
+	preview := api.RetryPreview{Packing: again.Options.Packing, Syntax: again.Options.Syntax, Drafts: map[uint32]unsent.Draft{}}
 	sent := newSentFiles(svc.backend, again.Options.Sources)
 	for index, t := range again.Tasks {
 		if err := sent.addTask(&t); err != nil {
@@ -129,14 +131,14 @@ func retryInputOf(t *tasks.Task, index uint32) api.RetryInput {
 // sentFiles collects the regular files of tasks.
 type sentFiles struct {
 	b       Backend
-	sources tasks.Sources
+	sources uploaded.Sources
 	list    []api.SentFile
 	index   map[string]int  // position in list, by file name
 	trees   map[string]bool // trees already read, by hash or inline bytes
 }
 
 func newSentFiles(b Backend, sources string) *sentFiles {
-	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []api.SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
+	return &sentFiles{b: b, sources: uploaded.ParseSources(sources), list: []api.SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
 }
 
 // addTask adds the files of a task.

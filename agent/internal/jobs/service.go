@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -85,7 +86,7 @@ func (svc *Service) unknown(id tasks.ID, err error) error {
 	}
 
 	text := "no job on " + ownerName(svc.backend.APIMembers(), id) + " matches " + id.String()
-	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(id.Plus(-1))); removal != nil { // a single task's id is its run's id plus 1
+	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(taskid.Plus(id, -1))); removal != nil { // a single task's id is its run's id plus 1
 		text += "; note: it was removed " + removal.String()
 	} else {
 		text += "; note: old jobs are removed automatically"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // FindID parses a task or run id. It also accepts just the last few characters of an id that this
@@ -60,7 +61,7 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 func ownerName(members []api.Member, id tasks.ID) string {
 	for _, m := range members {
 		if strings.HasPrefix(m.ID, id.Owner()) && m.Name != "" {
-			return tasks.Clean(m.Name)
+			return phrase.Clean(m.Name)
 		}
 	}
 	return id.Owner()

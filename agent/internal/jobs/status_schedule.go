@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // findSchedule returns the schedule that id refers to, or nil if it isn't one. id may be the
@@ -94,7 +95,7 @@ func missingWorker(a master.Missing, text string) api.MissingWorker {
 	if a.Left {
 		status = "left"
 	}
-	return api.MissingWorker{ID: a.ID, Name: a.Name, Status: status, Since: api.Time{Time: a.At}, Text: tasks.Clean(text)}
+	return api.MissingWorker{ID: a.ID, Name: a.Name, Status: status, Since: api.Time{Time: a.At}, Text: phrase.Clean(text)}
 }
 
 // runSchedule runs a schedule now. It returns nil for a cancelled schedule and for other jobs.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/master"
 )
 
@@ -182,7 +183,7 @@ func submitted(run *master.Run) api.Submitted {
 	s.Retries = run.Options.Retry > 0
 	s.Checkpoints = run.HasCheckpoints()
 	s.Ordered = run.Options.Ordered
-	s.Search = run.Options.Search() != nil
+	s.Search = dispatch.Search(run.Options) != nil
 	if s.Several {
 		s.LeftOut = run.LeftOut()
 		s.LeftOutWorkers = run.LeftOutWorkers()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/original"
 )
 
@@ -74,14 +75,14 @@ type Provenance struct{ Sources, Packing, Syntax string }
 // addTo merges p into a job's options. Sources are added to the existing ones. Packing and Syntax
 // replace the existing values, unless they are empty or too long.
 func (p Provenance) addTo(o *tasks.Options) {
-	sources := tasks.ParseSources(o.Sources)
-	maps.Copy(sources, tasks.ParseSources(p.Sources))
+	sources := uploaded.ParseSources(o.Sources)
+	maps.Copy(sources, uploaded.ParseSources(p.Sources))
 	o.Sources = sources.String()
 
-	if p.Packing != "" && len(p.Packing) <= tasks.MaxPackingBytes {
+	if p.Packing != "" && len(p.Packing) <= api.MaxPackingBytes {
 		o.Packing = p.Packing
 	}
-	if p.Syntax != "" && len(p.Syntax) <= tasks.MaxPackingBytes {
+	if p.Syntax != "" && len(p.Syntax) <= api.MaxPackingBytes {
 		o.Syntax = p.Syntax
 	}
 }

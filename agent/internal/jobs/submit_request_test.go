@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -50,7 +51,7 @@ func FuzzSubmission(f *testing.F) {
 		}
 		if err != nil {
 			e := api.ErrorOf(err)
-			if e.Code == "" || e.Status < 400 || e.Status >= http.StatusInternalServerError || e.Message == "" || e.Message != tasks.Clean(e.Message) || len(e.Message) > 8<<10 {
+			if e.Code == "" || e.Status < 400 || e.Status >= http.StatusInternalServerError || e.Message == "" || e.Message != phrase.Clean(e.Message) || len(e.Message) > 8<<10 {
 				t.Errorf("%q: %+v", body, e)
 			}
 			return

@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // errBackup is the fault of a replica that was restored from a backup. Such a replica has forgotten
@@ -119,7 +119,7 @@ func (r *replica) catchUp(ctx context.Context) error {
 		return len(awaited) == 0
 	}
 	if !wake.Until(ctx, entryPatience, backupPatience, hasFiles) {
-		return errBehind(fmt.Sprint(len(awaited), " ", tasks.Plural(len(awaited), "file", "files")))
+		return errBehind(fmt.Sprint(len(awaited), " ", phrase.Plural(len(awaited), "file", "files")))
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // lacksSpace is the start of the text that says what a keeper with a full disk lacks.
@@ -43,5 +43,5 @@ func (v *view) fullProblem(hosts []Host) string {
 		return ""
 	}
 	return fmt.Sprintf("the keepers can't accept jobs, because %s %s %s; hint: free at least %d MiB there",
-		strings.Join(full, " and "), tasks.Plural(len(full), "lacks", "lack"), lacksSpace, minFreeBytes>>20)
+		strings.Join(full, " and "), phrase.Plural(len(full), "lacks", "lack"), lacksSpace, minFreeBytes>>20)
 }

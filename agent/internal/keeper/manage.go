@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // CheckCount returns an error unless a pool may have n keepers.
@@ -203,9 +204,9 @@ func (t *Term) checkEnd(ctx context.Context) error {
 	switch open, unfetched := (*m).Keeps(); {
 	case open > 0:
 		return fmt.Errorf("the keepers still have %d unfinished %s; hint: wait, or find and cancel %s with: scagent tasks",
-			open, tasks.Plural(open, "task", "tasks"), tasks.Plural(open, "it", "them"))
+			open, phrase.Plural(open, "task", "tasks"), phrase.Plural(open, "it", "them"))
 	case unfetched > 0:
-		return fmt.Errorf("the keepers still have the files of %d %s; hint: download them with: scagent fetch ID", unfetched, tasks.Plural(unfetched, "job", "jobs"))
+		return fmt.Errorf("the keepers still have the files of %d %s; hint: download them with: scagent fetch ID", unfetched, phrase.Plural(unfetched, "job", "jobs"))
 	}
 
 	v := t.inspectKeepers(ctx)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // hasLostCopy reports whether this host started without a replica, although it remembers being a
@@ -78,8 +78,8 @@ func (v *view) noCopyProblem(hosts []Host) string {
 	n := len(c.none)
 	names := strings.Join(c.none, " and ")
 	if remedy := c.remedy(); remedy != "" {
-		return fmt.Sprintf("%s %s no copy of the jobs; hint: %s", names, tasks.Plural(n, "has", "have"), remedy)
+		return fmt.Sprintf("%s %s no copy of the jobs; hint: %s", names, phrase.Plural(n, "has", "have"), remedy)
 	}
 	return fmt.Sprintf("%s %s of the jobs; hint: restore %s, or give up the jobs with: scagent force-leave %s",
-		names, tasks.Plural(n, "has lost its copy", "have lost their copies"), tasks.Plural(n, "it", "one"), Name)
+		names, phrase.Plural(n, "has lost its copy", "have lost their copies"), phrase.Plural(n, "it", "one"), Name)
 }

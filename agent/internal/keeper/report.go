@@ -13,10 +13,10 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -195,11 +195,11 @@ func (v *view) deficiency(h Host) string {
 	case s.ID != v.memberOn(h.Node).ID || s.Last == 0:
 		return "the copy of the jobs"
 	case s.Index < v.Index:
-		return fmt.Sprintf("%d %s", v.Index-s.Index, tasks.Plural(int(v.Index-s.Index), "entry", "entries"))
+		return fmt.Sprintf("%d %s", v.Index-s.Index, phrase.Plural(int(v.Index-s.Index), "entry", "entries"))
 	case s.NoRoom != "":
 		return "space for a file: " + withoutHints.Replace(s.NoRoom)
 	case s.MissingFiles > 0:
-		return fmt.Sprintf("%d %s", s.MissingFiles, tasks.Plural(s.MissingFiles, "file", "files"))
+		return fmt.Sprintf("%d %s", s.MissingFiles, phrase.Plural(s.MissingFiles, "file", "files"))
 	}
 	return ""
 }

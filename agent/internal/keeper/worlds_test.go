@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
@@ -61,7 +63,7 @@ const (
 // world is a cluster whose leader runs a master, with two workers.
 type world struct {
 	*cluster
-	workers []tasks.Worker
+	workers []dispatch.Worker
 	probes  int  // submissions of finishJob
 	wiped   bool // a disk was lost, and the keepers have not reported since that they lack nothing
 
@@ -138,7 +140,7 @@ func upTo(random *rand.Rand, d time.Duration) time.Duration {
 // startWorker starts a worker, and returns a function that stops it.
 func (w *world) startWorker(i int) (stop func()) {
 	name := string(rune('b' + i))
-	info := tasks.Worker{ID: strings.Repeat(name, 26), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}}
+	info := dispatch.Worker{ID: strings.Repeat(name, 26), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}}
 	w.workers = append(w.workers, info)
 	cfg := worker.DefaultConfig()
 	cfg.Name, cfg.Slots, cfg.Runners, cfg.Logger = name, info.Slots, map[tasks.Kind]worker.Runner{tasks.Command: w}, log.New(io.Discard, "", 0)
@@ -180,7 +182,7 @@ func (workerEvents) Load(*wire.Link, wire.Load)   {}
 func (e workerEvents) Down(l *wire.Link, _ error) { e.w.LinkDown(l) }
 
 // Run runs an attempt. Its output differs from that of other attempts.
-func (w *world) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (w *world) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	w.mu.Lock()
 	w.starts[a.ID]++
 	n := w.starts[a.ID]

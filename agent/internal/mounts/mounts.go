@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Path is the route on a node's port. POST takes a list of tasks.Mount, and returns a tasks.Mismatch.
@@ -66,4 +67,4 @@ func ask(ctx context.Context, client *http.Client, node, path string, question a
 
 // shortLine shortens a worker's message to one line of limited length, since the master stores and
 // displays it.
-func shortLine(text string) string { return tasks.Shorten(tasks.Line(text), maxTextLength) }
+func shortLine(text string) string { return phrase.Shorten(phrase.Line(text), maxTextLength) }

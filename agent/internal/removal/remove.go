@@ -15,8 +15,8 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Remove locks hosts out of the pool. It is the agent's side of client.Client.Remove.
@@ -29,7 +29,7 @@ func (r *Remover) Remove(ctx context.Context, req api.RemoveRequest) (api.Remova
 		err = r.applyRemoval(&plan)
 	}
 	if err != nil {
-		return api.Removal{}, &api.Error{Code: api.CodeCannotRemove, Message: tasks.Clean(err.Error()), Status: http.StatusConflict}
+		return api.Removal{}, &api.Error{Code: api.CodeCannotRemove, Message: phrase.Clean(err.Error()), Status: http.StatusConflict}
 	}
 	return plan, nil
 }

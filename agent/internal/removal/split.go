@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Two hosts can each replace the same secret before either learns of the other. Adoption is final,
@@ -130,7 +131,7 @@ func (r *Remover) splitWitnesses() []string {
 func (r *Remover) knownNames(ids []string) (names []string) {
 	for id, m := range r.known() {
 		if slices.Contains(ids, id) {
-			names = append(names, tasks.QuoteWord(tasks.Clean(m.Name)))
+			names = append(names, tasks.QuoteWord(phrase.Clean(m.Name)))
 		}
 	}
 

@@ -138,7 +138,7 @@ func RecordOf(s *tasks.Submission) Record {
 }
 
 // OnlyHost returns the host that the query of a job names, if it names exactly one; see
-// tasks.Target.OneWorker.
+// dispatch.OneWorker.
 func OnlyHost(where string) (host string, found bool) {
 	list, isList := bytes.CutPrefix([]byte(where), []byte("name in "))
 

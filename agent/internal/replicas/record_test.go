@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master"
 )
 
@@ -66,7 +66,7 @@ func TestClockThatIsSetBackKeepsState(t *testing.T) {
 }
 
 func TestScheduleTakesTimesOfRelease12(t *testing.T) {
-	ids, err := tasks.NewIDs("abcdefgh")
+	ids, err := taskid.NewGenerator("abcdefgh")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -127,7 +128,7 @@ type fileListHost struct {
 }
 
 // RunProgram sleeps, and writes a changed copy of its input.
-func (h *fileListHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h *fileListHost) RunProgram(ctx context.Context, _ *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	data, err := os.ReadFile(filepath.Join(spec.Dir, "in"))
 	if err != nil {
 		return process.Failure(ctx, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 )
 
 func TestJobWaitsForFirstWorker(t *testing.T) {
@@ -120,7 +121,7 @@ func TestStatusDoesNotWait(t *testing.T) {
 		if agentlab.WantQuota(t, err); state != tasks.StateFailed {
 			t.Errorf("the state of a job that has failed is %q", state)
 		}
-		if _, state, err := slow.Job(a, job.ID.Plus(1000)).Status(t.Context()); state != "" || !errors.Is(err, tasks.ErrUnknown) {
+		if _, state, err := slow.Job(a, taskid.Plus(job.ID, 1000)).Status(t.Context()); state != "" || !errors.Is(err, tasks.ErrUnknown) {
 			t.Errorf("Status of an unknown job = %q, %v; want ErrUnknown", state, err)
 		}
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/function"
 )
 
 // talker is a function that writes "one" and, when the test allows it, the rest.
@@ -35,8 +36,9 @@ func newTalker(rest string) *talker { return &talker{make(chan struct{}), []byte
 
 func (*talker) FuncName() string { return "talk" }
 
-func (k *talker) Handler() tasks.Handler {
-	return func(ctx context.Context, a *tasks.Attempt, _ []byte, _ tasks.Encoding) ([]byte, error) {
+func (k *talker) Handler() function.Handler {
+	return func(ctx context.Context, _ []byte, _ tasks.Encoding) ([]byte, error) {
+		a := function.AttemptOf(ctx)
 		io.WriteString(a.Stdout, "one\n")
 		io.WriteString(a.Stderr, "err\n")
 		select {

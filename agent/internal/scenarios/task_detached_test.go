@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/function"
 )
 
 // chatter is a function that writes many lines over 15 minutes, and a few to standard error between them.
@@ -29,8 +30,9 @@ func chatterLine(i int) string { return fmt.Sprintf("%099d\n", i) }
 
 func (*chatter) FuncName() string { return "chatter" }
 
-func (c *chatter) Handler() tasks.Handler {
-	return func(ctx context.Context, a *tasks.Attempt, _ []byte, _ tasks.Encoding) ([]byte, error) {
+func (c *chatter) Handler() function.Handler {
+	return func(ctx context.Context, _ []byte, _ tasks.Encoding) ([]byte, error) {
+		a := function.AttemptOf(ctx)
 		c.starts.Add(1)
 		for i := 0; i < chatterLines && ctx.Err() == nil; i++ {
 			if i%(chatterLines/3) == 0 {

@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -38,7 +39,7 @@ const (
 // and any other word makes a random file.
 type tempHost struct{ port.Network }
 
-func (tempHost) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (tempHost) RunProgram(_ context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	for word := range strings.FieldsSeq(a.Task.Shell) {
 		var err error
 		data := make([]byte, tempPartBytes)

@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/runner/function"
 )
 
 // twoGPUs describes two GPUs of NVIDIA for the agents of a test, and returns the file of the first.
@@ -58,8 +59,9 @@ type holdGPU struct{}
 
 func (holdGPU) FuncName() string { return "hold" }
 
-func (holdGPU) Handler() tasks.Handler {
-	return func(ctx context.Context, a *tasks.Attempt, _ []byte, _ tasks.Encoding) ([]byte, error) {
+func (holdGPU) Handler() function.Handler {
+	return func(ctx context.Context, _ []byte, _ tasks.Encoding) ([]byte, error) {
+		a := function.AttemptOf(ctx)
 		select {
 		case <-time.After(time.Minute):
 		case <-ctx.Done():

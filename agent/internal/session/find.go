@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A script may start a session just after its submission, so a queued task gets some time to start.
@@ -125,7 +126,7 @@ func describe(task *api.TaskStatus) string {
 	if task.Input == "" {
 		return fmt.Sprintf("%s (%s on %s)", id, task.State, task.Worker)
 	}
-	return fmt.Sprintf("%s (%s, %s on %s)", id, tasks.Shorten(task.Input, 30), task.State, task.Worker)
+	return fmt.Sprintf("%s (%s, %s on %s)", id, phrase.Shorten(task.Input, 30), task.State, task.Worker)
 }
 
 func ended(task tasks.ID) *api.Error {

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/agent/internal/jobs"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -90,5 +90,5 @@ func errorOf(res *http.Response, worker string) error {
 	if e.Message == "" {
 		return refusal(api.CodeWorkerAway, "worker %s responded with %s; hint: find the cause with: scagent doctor", worker, res.Status)
 	}
-	return &api.Error{Code: e.Code, Message: tasks.Clean(e.Message), Status: res.StatusCode}
+	return &api.Error{Code: e.Code, Message: phrase.Clean(e.Message), Status: res.StatusCode}
 }

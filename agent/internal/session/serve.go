@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/agent/internal/host"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxRequestBytes is enough for the largest session request that the local API accepts, even if
@@ -49,7 +49,7 @@ func (s *Service) serve(ctx context.Context, w http.ResponseWriter, req *request
 		return ended(req.Task)
 	}
 
-	visitor := host.Visitor{Task: req.idOnWorker(), Owner: tasks.Line(req.Caller), Node: node}
+	visitor := host.Visitor{Task: req.idOnWorker(), Owner: phrase.Line(req.Caller), Node: node}
 	if err := s.admit(visitor, req); err != nil {
 		return refusal(api.CodeNotAllowed, "%s: %v", s.Name, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/worker"
 )
 
@@ -86,5 +87,5 @@ var statuses = map[string]int{
 }
 
 func refusal(code, format string, a ...any) *api.Error {
-	return &api.Error{Code: code, Status: statuses[code], Message: tasks.Clean(fmt.Sprintf(format, a...))}
+	return &api.Error{Code: code, Status: statuses[code], Message: phrase.Clean(fmt.Sprintf(format, a...))}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A state directory can have queued tasks that its agent does not run, because it was
@@ -36,7 +37,7 @@ func (qs *IdleQueues) add(stateDir string, q master.KeptQueue, why string) {
 		return
 	}
 
-	what := tasks.Plural(q.Tasks, "task", "tasks")
+	what := phrase.Plural(q.Tasks, "task", "tasks")
 	*qs = append(*qs, idleQueue{q, fmt.Sprintf("%d queued %s in %s can't run: %s", q.Tasks, what, stateDir, why)})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/worker"
 )
 
@@ -62,7 +63,7 @@ func (s *Service) local(ctx context.Context, ids []tasks.ID) []api.TaskUsage {
 
 	usages := process.Measure(ctx)
 	for id, attempt := range attempts {
-		u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: id, N: attempt.Key.N}))
+		u, measured := usages.Of(workdir.Marks(&execution.Attempt{ID: id, N: attempt.Key.N}))
 		if !measured {
 			continue
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // AvailableCommand is "scagent available".
@@ -89,10 +89,10 @@ func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 		e.Status("this worker will accept tasks again at %s", a.Until.Local().Format(returnLayout))
 	}
 	if n := a.Stopping; n > 0 {
-		e.Status("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
+		e.Status("stopping %d %s", n, phrase.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
-		e.Warn("%d %s will fail, because -attempts 1 doesn't allow a restart", n, tasks.Plural(n, "task", "tasks"))
+		e.Warn("%d %s will fail, because -attempts 1 doesn't allow a restart", n, phrase.Plural(n, "task", "tasks"))
 	}
 }
 
@@ -104,7 +104,7 @@ func describeRemoteAvailability(host api.HostOutcome) string {
 
 	text := "unavailable" + render.If(!a.Until.IsZero(), " until "+a.Until.Local().Format(returnLayout))
 	if n := a.Stopping; n > 0 {
-		text += fmt.Sprintf(", stopped %d %s", n, tasks.Plural(n, "task", "tasks"))
+		text += fmt.Sprintf(", stopped %d %s", n, phrase.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
 		text += fmt.Sprintf(" (%d failed, because -attempts 1 doesn't allow a restart)", n)

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -189,7 +189,7 @@ func formatCacheSum(sum api.CacheSum) string {
 	if sum.Count == 0 {
 		return "nothing"
 	}
-	return fmt.Sprintf("%s in %d %s", formatBytes(sum.Bytes), sum.Count, tasks.Plural(sum.Count, "entry", "entries"))
+	return fmt.Sprintf("%s in %d %s", formatBytes(sum.Bytes), sum.Count, phrase.Plural(sum.Count, "entry", "entries"))
 }
 
 func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // DrainCommand is "scagent drain".
@@ -18,7 +18,7 @@ func drainFlags(o *hostOptions, f *cmdflag.Set) {
 	o.define(f)
 	f.Finish = func(operands []string) error {
 		if len(operands) > 0 {
-			return fmt.Errorf("unexpected argument %q; hint: to drain another host, use -on HOST", tasks.Shorten(operands[0], 80))
+			return fmt.Errorf("unexpected argument %q; hint: to drain another host, use -on HOST", phrase.Shorten(operands[0], 80))
 		}
 		return nil
 	}

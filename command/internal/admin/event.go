@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/command/internal/hostlist"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -64,7 +65,7 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 		case len(operands) == 0:
 			return errors.New("missing event name")
 		case len(operands) > 2:
-			return fmt.Errorf("unexpected argument %q after the event's name and data; hint: quote data that contains spaces", tasks.Shorten(operands[2], 80))
+			return fmt.Errorf("unexpected argument %q after the event's name and data; hint: quote data that contains spaces", phrase.Shorten(operands[2], 80))
 		}
 
 		o.target.All = o.target.All || len(o.target.On) == 0 && o.target.Where == ""

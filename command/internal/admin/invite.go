@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -169,7 +170,7 @@ func validityText(d time.Duration) string {
 		return render.Duration(d)
 	}
 	n := int(d / time.Minute)
-	return fmt.Sprintf("%d %s", n, tasks.Plural(n, "minute", "minutes"))
+	return fmt.Sprintf("%d %s", n, phrase.Plural(n, "minute", "minutes"))
 }
 
 // readCode returns the invitation code that an operand gives: the operand itself, or standard input

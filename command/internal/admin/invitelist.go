@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -91,7 +91,7 @@ func guestsStay(i *api.OpenInvitation) string {
 	if i.Used == 0 {
 		return ""
 	}
-	count := fmt.Sprintf("; note: %d %s already used it and %s in the pool", i.Used, tasks.Plural(i.Used, "host", "hosts"), tasks.Plural(i.Used, "stays", "stay"))
+	count := fmt.Sprintf("; note: %d %s already used it and %s in the pool", i.Used, phrase.Plural(i.Used, "host", "hosts"), phrase.Plural(i.Used, "stays", "stay"))
 	return count + render.Prefixed(": ", printable.Text(strings.Join(i.Hosts, ", ")))
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // JoinCommand is "scagent join".
@@ -84,7 +84,7 @@ func joinAddrs(e *cmdutil.Env, o *joinPoolOptions) error {
 		return err
 	}
 
-	err = o.Report(e, map[string]int{"joined": n}, "joined the pool through %d of %d %s", n, len(o.addrs), tasks.Plural(len(o.addrs), "address", "addresses"))
+	err = o.Report(e, map[string]int{"joined": n}, "joined the pool through %d of %d %s", n, len(o.addrs), phrase.Plural(len(o.addrs), "address", "addresses"))
 	informOfAccess(context.Background(), e, cl)
 	return err
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // JournalCommand is "scagent journal".
@@ -29,7 +29,7 @@ func checkJournalOperands(operands []string) error {
 		return errors.New("expected check STATE-DIR, salvage STATE-DIR or backup NEW-DIR")
 	case operands[0] == "backup":
 	case journalVerbs[operands[0]] == nil:
-		return fmt.Errorf("unknown subcommand %q: expected backup, check or salvage", tasks.Shorten(operands[0], 40))
+		return fmt.Errorf("unknown subcommand %q: expected backup, check or salvage", phrase.Shorten(operands[0], 40))
 	}
 	return nil
 }

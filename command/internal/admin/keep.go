@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -115,7 +115,7 @@ func formatRetention(r api.KeeperRetention) string {
 	}
 
 	age := time.Duration(r.Seconds * float64(time.Second))
-	return fmt.Sprintf("%s, up to %d %s and %s", render.Duration(age), r.Tasks, tasks.Plural(r.Tasks, "task", "tasks"), formatBytes(r.Bytes))
+	return fmt.Sprintf("%s, up to %d %s and %s", render.Duration(age), r.Tasks, phrase.Plural(r.Tasks, "task", "tasks"), formatBytes(r.Bytes))
 }
 
 // complete reports whether there are exactly n keepers, and they accept jobs and are all up to

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -50,7 +50,7 @@ func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 
 	what := render.JoinNonEmpty(" and ", countJobs(schedules, "schedule"), countJobs(others, "unfinished job"))
 	e.Note("%s %s on %s and still %s that host; hint: to move a job to the keepers, cancel it and submit it again",
-		what, tasks.Plural(total, "stays", "stay"), printable.Text(info.Name), tasks.Plural(total, "needs", "need"))
+		what, phrase.Plural(total, "stays", "stay"), printable.Text(info.Name), phrase.Plural(total, "needs", "need"))
 }
 
 // countJobs formats the number of jobs and the first few IDs, as in "2 schedules (ID ID)". It
@@ -61,5 +61,5 @@ func countJobs(ids []string, noun string) string {
 	}
 
 	named := strings.Join(ids[:min(len(ids), maxNamedJobs)], " ") + render.If(len(ids) > maxNamedJobs, " …")
-	return fmt.Sprintf("%d %s (%s)", len(ids), tasks.Plural(len(ids), noun, noun+"s"), named)
+	return fmt.Sprintf("%d %s (%s)", len(ids), phrase.Plural(len(ids), noun, noun+"s"), named)
 }

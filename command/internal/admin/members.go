@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -275,5 +276,5 @@ func shortJSON(b json.RawMessage) string {
 	if json.Compact(&out, b) != nil || out.String() == "null" || out.String() == "{}" {
 		return ""
 	}
-	return tasks.Shorten(out.String(), 100)
+	return phrase.Shorten(out.String(), 100)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -76,13 +76,13 @@ const maxEventData = 1000
 func formatEvent(ev *api.Event) string {
 	words := []string{ev.Time.UTC().Format("15:04:05.000"), ev.Event}
 	if ev.Event == api.EventMissed {
-		words = append(words, render.If(ev.Missed > 0, fmt.Sprint(ev.Missed)), tasks.Plural(int(ev.Missed), "event", "events"))
+		words = append(words, render.If(ev.Missed > 0, fmt.Sprint(ev.Missed)), phrase.Plural(int(ev.Missed), "event", "events"))
 	}
 	words = append(words, render.Prefixed("from ", ev.From), render.If(ev.Request, "(wants a reply)"))
 
 	if ev.Data.Len() > 0 {
 		if b, err := ev.Data.MarshalJSON(); err == nil { // it was decoded from JSON
-			words = append(words, tasks.Shorten(string(b), maxEventData))
+			words = append(words, phrase.Shorten(string(b), maxEventData))
 		}
 	}
 

@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -175,7 +175,7 @@ func noteJobsOfRemoved(ctx context.Context, e *cmdutil.Env, cl *client.Client, r
 	for _, run := range runs {
 		i := slices.IndexFunc(removed, func(h api.KnownHost) bool { return h.ID == run.From })
 		if i >= 0 && run.FinishedAt == nil {
-			e.Warn("the keepers still have an unfinished job from %s: %s; hint: stop it with: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.ShownID().Short())
+			e.Warn("the keepers still have an unfinished job from %s: %s; hint: stop it with: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(phrase.Shorten(run.Command, 60)), run.ShownID().Short())
 		}
 	}
 

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // SecretCommand is "scagent secret".
@@ -42,7 +43,7 @@ func checkSecretOperands(operands []string, now bool) error {
 	case len(operands) == 0:
 		return fmt.Errorf("missing subcommand: %w", cmdflag.WantOneOf(secretVerbs))
 	case !slices.Contains(secretVerbs, operands[0]):
-		return fmt.Errorf("unknown subcommand %q: %w", tasks.Shorten(operands[0], 40), cmdflag.WantOneOf(secretVerbs))
+		return fmt.Errorf("unknown subcommand %q: %w", phrase.Shorten(operands[0], 40), cmdflag.WantOneOf(secretVerbs))
 	case now && operands[0] != "rotate":
 		return errors.New("-now can only be used with rotate")
 	case operands[0] != "header":
@@ -153,7 +154,7 @@ func secretText(current *secret.Secret, operands []string) (string, error) {
 	case "header":
 		u, err := url.Parse(operands[2])
 		if err != nil || u.Host == "" {
-			return "", fmt.Errorf("invalid URL %q: expected a URL such as https://tracker:44201/hostsAvailable", tasks.Shorten(operands[2], 80))
+			return "", fmt.Errorf("invalid URL %q: expected a URL such as https://tracker:44201/hostsAvailable", phrase.Shorten(operands[2], 80))
 		}
 		body := strings.Join(operands[3:], "")
 		return "Authorization: " + current.SignRequest(strings.ToUpper(operands[1]), u.RequestURI(), []byte(body), time.Now()) + "\n", nil

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -57,7 +57,7 @@ func (p *agentProcess) announceStop() {
 	}
 
 	p.env.Status("stopping: waiting up to %s for %d running %s (press Ctrl-C again to stop immediately)",
-		render.Duration(p.options.drainTimeout), n, tasks.Plural(n, "task", "tasks"))
+		render.Duration(p.options.drainTimeout), n, phrase.Plural(n, "task", "tasks"))
 }
 
 // announceMembers prints a line whenever a host joins or leaves, until stop is called.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -87,7 +88,7 @@ func JsonValue(s string) json.RawMessage {
 func (d *DataValue) Apply(changes []string) error {
 	for _, s := range changes {
 		if err := d.Set(s); err != nil {
-			return fmt.Errorf("invalid data %q: %w", tasks.Shorten(s, 80), err)
+			return fmt.Errorf("invalid data %q: %w", phrase.Shorten(s, 80), err)
 		}
 	}
 	return nil

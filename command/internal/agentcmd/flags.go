@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Options are an agent's options, from flags, environment variables and files. Most are stored
@@ -109,7 +110,7 @@ func (o *Options) Check() error {
 	for _, s := range o.onEvent {
 		h, err := hook.Parse(s)
 		if err != nil {
-			return fmt.Errorf("invalid -on-event %q: %w", tasks.Shorten(s, 80), err)
+			return fmt.Errorf("invalid -on-event %q: %w", phrase.Shorten(s, 80), err)
 		}
 		o.Hooks = append(o.Hooks, h)
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -182,7 +182,7 @@ func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *L
 
 		c.Close()
 		return nil, nil, fmt.Errorf("can't use %s, because an agent is already running at %s; hint: remove the %s, or stop the agent",
-			strings.Join(given, ", "), c.Addr(), tasks.Plural(len(given), "flag", "flags"))
+			strings.Join(given, ", "), c.Addr(), phrase.Plural(len(given), "flag", "flags"))
 	case !e.MayStart(o, err):
 		return nil, nil, err
 	case l.Refuse != nil:

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -141,7 +141,7 @@ func (p *agentProcess) startNotifying() (stop func()) {
 func (p *agentProcess) notifyStopping() {
 	lines := []string{"STOPPING=1", "STATUS=Stopping"}
 	if n := p.agent.Info().Busy; n > 0 {
-		lines[1] = fmt.Sprintf("STATUS=Stopping; waiting up to %s for %d running %s", p.options.drainTimeout, n, tasks.Plural(n, "task", "tasks"))
+		lines[1] = fmt.Sprintf("STATUS=Stopping; waiting up to %s for %d running %s", p.options.drainTimeout, n, phrase.Plural(n, "task", "tasks"))
 	}
 	if p.agent.StartsAgain() { // the service continues
 		lines = []string{"STATUS=Restarting"}

@@ -19,6 +19,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -52,7 +54,7 @@ func inBubble(t *testing.T, test func(c *caller)) {
 }
 
 // function stands for the interpreter. It returns its argument, unless that is one of a few words.
-func (c *caller) function(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (c *caller) function(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	task := *a.Task
 	c.lastTask.Store(&task)
 
@@ -74,7 +76,7 @@ func (c *caller) function(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		return tasks.Outcome{Value: task.Args[0], Encoding: tasks.JSON, Text: "stale", Cause: &tasks.Cause{SetupWarning: "stale"}}
 	case `"damaged"`:
 		hash, size, _ := c.backend.PutBlob(ctx, strings.NewReader(largeValue[1:]))
-		return tasks.Outcome{Encoding: tasks.JSON, Outputs: []tasks.OutputFile{{Name: task.Kind.ValueName(), Content: tasks.Content{Blob: hash, Size: size}}}}
+		return tasks.Outcome{Encoding: tasks.JSON, Outputs: []tasks.OutputFile{{Name: outputs.ValueName(task.Kind), Content: tasks.Content{Blob: hash, Size: size}}}}
 	}
 	return tasks.Outcome{Value: task.Args[0], Encoding: tasks.JSON}
 }

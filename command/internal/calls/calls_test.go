@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -78,7 +79,7 @@ func TestSingleCallWaitsForNoTimer(t *testing.T) {
 
 func TestSlotsFollowMatchingWorkers(t *testing.T) {
 	inBubble(t, func(c *caller) {
-		first := tasks.Worker{ID: strings.Repeat("b", 26), Name: "x1", Slots: 3, Available: true, Known: true}
+		first := dispatch.Worker{ID: strings.Repeat("b", 26), Name: "x1", Slots: 3, Available: true, Known: true}
 		first.Kinds = []tasks.Kind{tasks.Python}
 		first.Interpreters = []string{"python3"}
 		second := first
@@ -222,7 +223,7 @@ func TestQueuedCallGivesUpAfterLastWorkerStopsMatching(t *testing.T) {
 		c.hang(2)
 
 		running := c.backend.Tasks(tasks.ID{}, []tasks.State{tasks.StateRunning}, 1)
-		c.backend.Update(tasks.Worker{ID: running[0].WorkerID, Boot: "1", Name: "w1", Slots: 2, Known: true})
+		c.backend.Update(dispatch.Worker{ID: running[0].WorkerID, Boot: "1", Name: "w1", Slots: 2, Known: true})
 		time.Sleep(5 * time.Minute)
 		c.wantHanging(1)
 

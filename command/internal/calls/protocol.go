@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -59,7 +60,7 @@ func parseRequest(line []byte) (*request, error) {
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(r); err != nil {
-		return nil, errors.New(printable.Text(tasks.Shorten(err.Error(), 200)))
+		return nil, errors.New(printable.Text(phrase.Shorten(err.Error(), 200)))
 	}
 
 	switch {

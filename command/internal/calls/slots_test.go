@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -18,7 +19,7 @@ func TestExecutorOutlastsItsWorkers(t *testing.T) {
 			c.Fatal(err)
 		}
 
-		worker := tasks.Worker{ID: apitest.NodeID("w1"), Boot: "1", Name: "w1", Slots: 2, Known: true,
+		worker := dispatch.Worker{ID: apitest.NodeID("w1"), Boot: "1", Name: "w1", Slots: 2, Known: true,
 			Available: true, Kinds: []tasks.Kind{tasks.Python}, Interpreters: []string{"python3"}}
 		c.backend.Pool = append(c.backend.Pool, api.Member{ID: worker.ID, Name: worker.Name, Slots: worker.Slots})
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // sweep is a list of calls that becomes a detached job.
@@ -61,7 +61,7 @@ func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted,
 
 			t, err := s.taskOf(ctx, &call)
 			if err == nil {
-				t.InputText = cmp.Or(tasks.Line(call.Label), t.InputText)
+				t.InputText = cmp.Or(phrase.Line(call.Label), t.InputText)
 				s.sender.Builder.RecordSources(t)
 				err = send(&api.BatchTask{TaskSpec: api.TaskSpec(*t)})
 			}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // scriptOptions records the double-dash options that follow a script's path, as in "-file run.sh
@@ -22,8 +22,8 @@ func (s *scriptOptions) mayOwn(arg string) bool { return s.path != "" && strings
 // ScriptNotice returns a warning that says whether the double-dash options after a script's path
 // went to scagent or to the script. It returns "" if there were none.
 func (f *Set) ScriptNotice() string {
-	path := tasks.OneLine(f.script.path, 80)
-	first, _, _ := strings.Cut(tasks.OneLine(f.script.first, 40), "=") // the value may be a password
+	path := phrase.OneLine(f.script.path, 80)
+	first, _, _ := strings.Cut(phrase.OneLine(f.script.first, 40), "=") // the value may be a password
 	taken := strings.Join(f.script.taken, " and ")
 
 	switch {

@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // ErrHelp is returned by Parse when the arguments ask for help.
@@ -160,7 +160,7 @@ func (f *Set) Parse(args []string) (operands []string, err error) {
 // NoOperands returns an error if there are operands.
 func NoOperands(operands []string) error {
 	if len(operands) > 0 {
-		return fmt.Errorf("unexpected argument %q", tasks.Shorten(operands[0], 80))
+		return fmt.Errorf("unexpected argument %q", phrase.Shorten(operands[0], 80))
 	}
 	return nil
 }
@@ -269,7 +269,7 @@ func (f *Set) SetValue(where, name, value string) error {
 // variable, or a position in a file.
 func InvalidValue(where, value string, reason error) error {
 	if strings.HasPrefix(where, "-") {
-		return fmt.Errorf("invalid %s %q: %w", where, tasks.Shorten(value, 80), reason)
+		return fmt.Errorf("invalid %s %q: %w", where, phrase.Shorten(value, 80), reason)
 	}
-	return fmt.Errorf("%s: invalid value %q: %w", where, tasks.Shorten(value, 80), reason)
+	return fmt.Errorf("%s: invalid value %q: %w", where, phrase.Shorten(value, 80), reason)
 }

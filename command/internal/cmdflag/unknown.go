@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -78,7 +78,7 @@ var programFlags = []string{"file", "js", "func", "py", "node"}
 // unknown returns the error for an argument that is not a flag of this command.
 func (f *Set) unknown(arg string) error {
 	flag, _, _ := strings.Cut(arg, "=")
-	message := "unknown flag " + tasks.Shorten(flag, 40)
+	message := "unknown flag " + phrase.Shorten(flag, 40)
 
 	if hint := f.hintFor(strings.TrimPrefix(flag[1:], "-")); hint != "" {
 		message += "; hint: " + hint

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // The types below implement flag.Value. The errors from their Set methods leave out the flag's name
@@ -52,7 +53,7 @@ type ShareValue struct{ Count, Percent *int }
 func (v *ShareValue) String() string { return "" }
 
 func (v *ShareValue) Set(s string) (err error) {
-	*v.Count, *v.Percent, err = tasks.ParseShare(s)
+	*v.Count, *v.Percent, err = text.ParseShare(s)
 	return err
 }
 

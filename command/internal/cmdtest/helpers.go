@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -60,7 +61,7 @@ func WantMessage(t *testing.T, said, want string) {
 // while the task runs. The task then creates its files with MakeFiles.
 func EditsMeanwhile(edit func()) TaskBody {
 	edit = sync.OnceFunc(edit)
-	return func(_ context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
+	return func(_ context.Context, a *execution.Attempt, dir string) tasks.Outcome {
 		time.Sleep(20 * time.Millisecond) // file timestamps lag behind the clock
 		edit()
 		MakeFiles(a, dir)
@@ -173,7 +174,7 @@ var (
 // WithSleep returns a runner that extends Script with three commands: "sleep" calls sleep, "hold
 // TEXT" writes TEXT and calls sleep, and "big N" writes N bytes.
 func WithSleep(sleep apitest.Run) apitest.Run {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if len(a.Task.Argv) > 0 {
 			switch a.Task.Argv[0] {
 			case "hold":
@@ -197,7 +198,7 @@ func WithSleep(sleep apitest.Run) apitest.Run {
 
 // MapScript extends Script with the commands "index", which prints the task's index, and "show",
 // which prints its arguments.
-func MapScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func MapScript(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	switch {
 	case a.Task.Shell != "":
 		fmt.Fprintln(a.Stdout, a.Task.Shell)
@@ -266,7 +267,7 @@ func (o WriteLog) Write(p []byte) (int, error) {
 }
 
 // TaskBody simulates the process of a task. dir is the task's work directory.
-type TaskBody func(ctx context.Context, a *tasks.Attempt, dir string) tasks.Outcome
+type TaskBody func(ctx context.Context, a *execution.Attempt, dir string) tasks.Outcome
 
 // ResultLab is an agent whose workers have real work directories.
 type ResultLab struct {
@@ -280,7 +281,7 @@ type ResultLab struct {
 func NewResultLab(t *testing.T, run TaskBody, files ...string) *ResultLab {
 	l := &ResultLab{T: t}
 	cfg := &workdir.Config{Root: t.TempDir()}
-	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Open = l.open
 		a.Keep = l.keep
 		return workdir.Run(ctx, cfg, a, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome { return run(ctx, a, d.Path()) })
@@ -336,7 +337,7 @@ func (l *ResultLab) Deliver(line string, status int) string {
 }
 
 // MakeFiles creates a file in dir for each of the task's arguments, with the content "new".
-func MakeFiles(a *tasks.Attempt, dir string) {
+func MakeFiles(a *execution.Attempt, dir string) {
 	for _, name := range a.Task.Argv[1:] {
 		os.WriteFile(dir+"/"+name, []byte("new"), 0o644) // the test will notice a missing file
 	}
@@ -355,7 +356,7 @@ func DryRunOf(t *testing.T, stdin io.Reader, args ...string) (stdout, stderr str
 
 // HostScript is a task runner that prints its worker's name. The task fails if its command is
 // "fail" or the worker's name, and the command "hang" runs until it is stopped.
-func HostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func HostScript(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	io.WriteString(a.Stdout, a.Node+"\n")
 	switch a.Task.Argv[0] {
 	case "hang":
@@ -370,7 +371,7 @@ func HostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 // Script runs a task whose argv is "echo TEXT", "fail TEXT", "flaky TEXT",
 // "exit N", "cat", "read", "remark TEXT" or "files". A function task returns its first argument.
-func Script(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func Script(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.Task.Kind == tasks.Function {
 		if len(a.Task.Args) == 0 {
 			return tasks.Outcome{Code: tasks.Failed, Text: "no arguments"}

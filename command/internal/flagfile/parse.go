@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -54,7 +54,7 @@ func Parse(file string, b []byte, names []string) ([]Setting, error) {
 			if near := text.Nearest(name, names); near != "" {
 				hint = fmt.Sprintf("; hint: did you mean %q?", near)
 			}
-			return nil, fmt.Errorf("%s: unknown key %q%s", where, tasks.Shorten(key, 40), hint)
+			return nil, fmt.Errorf("%s: unknown key %q%s", where, phrase.Shorten(key, 40), hint)
 		case seen[name]:
 			return nil, fmt.Errorf("%s: duplicate key %q", where, key)
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Setting is one key in a file, with its value and position.
@@ -35,7 +35,7 @@ func (s Setting) Texts(repeatable bool) ([]string, error) {
 		}
 
 		oneLine := strings.Join(strings.Fields(text), " ")
-		return nil, fmt.Errorf("%s: invalid value %s: expected %s", s.Position(), tasks.Shorten(oneLine, 80), want)
+		return nil, fmt.Errorf("%s: invalid value %s: expected %s", s.Position(), phrase.Shorten(oneLine, 80), want)
 	}
 	return []string{text}, nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -76,7 +76,7 @@ func (c *ClosingLine) Print(e *cmdutil.Env, files delivery.Tally) {
 
 	changed := "no files"
 	if n := files.Written + files.Removed; n > 0 {
-		changed = fmt.Sprint(n, tasks.Plural(n, " file", " files"))
+		changed = fmt.Sprint(n, phrase.Plural(n, " file", " files"))
 	}
 
 	took := time.Since(e.Began)

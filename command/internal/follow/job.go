@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -343,7 +344,7 @@ func (j *Job) GapError() error {
 	}
 	return fmt.Errorf("the output of %d %s is incomplete, because the agent didn't keep all of it; "+
 		"hint: check the agent's -retain-bytes and free disk space, then run the job again",
-		j.Gaps, tasks.Plural(j.Gaps, "task", "tasks"))
+		j.Gaps, phrase.Plural(j.Gaps, "task", "tasks"))
 }
 
 func (j *Job) flush() error {

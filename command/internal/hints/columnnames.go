@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -31,7 +31,7 @@ func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(
 	if len(parser.Names) == 0 {
 		return
 	}
-	columns := tasks.Shorten(strings.Join(lists.Map(parser.Names, strconv.Quote), ", "), maxColumnListBytes)
+	columns := phrase.Shorten(strings.Join(lists.Map(parser.Names, strconv.Quote), ", "), maxColumnListBytes)
 
 	warned := map[string]bool{}
 	for _, text := range texts {
@@ -53,7 +53,7 @@ func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(
 func columnAdvice(name string, columns []string) string {
 	isSimilar := func(parts []string) bool { return similarName(name, parts) != "" }
 	if column, separator := FindUnsplit(columns, isSimilar); column != "" {
-		return fmt.Sprintf("to split the column %q, use %s", tasks.Shorten(column, 80), ColsepFlag(separator))
+		return fmt.Sprintf("to split the column %q, use %s", phrase.Shorten(column, 80), ColsepFlag(separator))
 	}
 
 	if column := similarName(name, columns); column != "" {

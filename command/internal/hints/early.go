@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -47,7 +48,7 @@ func Early(o *jobflags.Job, c *CommandWords) string {
 	}
 
 	for i, w := range c.Words {
-		name := printable.Text(tasks.Shorten(w, 200))
+		name := printable.Text(phrase.Shorten(w, 200))
 		isProgram := i == 0 && namesProgram
 		switch {
 		case isProgram && strings.Contains(w, "/") && staysHere(o, w):
@@ -55,7 +56,7 @@ func Early(o *jobflags.Job, c *CommandWords) string {
 		case !isProgram && !c.isWritten(i) && staysHere(o, w):
 			return fmt.Sprintf("%s is a local file, and won't be uploaded to the worker; hint: if the command reads it, %s", name, c.How(i))
 		case c.isPattern(i):
-			return fmt.Sprintf("%s won't be expanded, because the command doesn't run in a shell; hint: %s", printable.Text(tasks.Shorten(c.Typed[i], 200)), asShellLine(c.Typed, i))
+			return fmt.Sprintf("%s won't be expanded, because the command doesn't run in a shell; hint: %s", printable.Text(phrase.Shorten(c.Typed[i], 200)), asShellLine(c.Typed, i))
 		}
 	}
 	return ""

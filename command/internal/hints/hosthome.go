@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
@@ -15,7 +16,7 @@ import (
 func ForHome(t *tasks.Task, line string) string {
 	_, setsHome := t.Env["HOME"]
 	choseHome := t.HostHome || t.OwnHome || setsHome
-	hasFiles := len(t.Inputs)+len(t.JobInputs)+len(t.CollectedOutputs()) > 0 || t.Tree != nil || t.Project != nil
+	hasFiles := len(t.Inputs)+len(t.JobInputs)+len(outputs.Collected(t)) > 0 || t.Tree != nil || t.Project != nil
 	hasEnvironment := t.Setup != nil || t.URL != "" || t.Image != nil
 
 	if choseHome || hasFiles || hasEnvironment || !shell.UsesHome(line) && !shell.UsesHome(scriptOf(t.Argv)) {

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -175,7 +176,7 @@ func howToEscape(output string) string {
 
 // howToExpand returns a message that explains why words[at] wasn't expanded, and how to fix that.
 func howToExpand(words []string, at int) string {
-	return fmt.Sprintf("%s wasn't expanded, because the command didn't run in a shell; hint: %s", printable.Text(tasks.Shorten(words[at], 200)), asShellLine(words, at))
+	return fmt.Sprintf("%s wasn't expanded, because the command didn't run in a shell; hint: %s", printable.Text(phrase.Shorten(words[at], 200)), asShellLine(words, at))
 }
 
 // asShellLine suggests a -shell command in which words[at] is expanded. The other words stay

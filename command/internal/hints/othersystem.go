@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -50,7 +51,7 @@ func (h *MissingFiles) aboutMacFile(stderr string, words []string, t *api.TaskSt
 		return ""
 	}
 
-	name = tasks.QuoteWord(tasks.Shorten(name, 200))
+	name = tasks.QuoteWord(phrase.Shorten(name, 200))
 	return printable.Text(fmt.Sprintf("%s was built for macOS, but %s runs %s; hint: skip it with -exclude, and %s on the worker with -setup",
 		name, t.Worker, system, remedy))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -116,7 +117,7 @@ func (h *MissingFiles) aboutEmptiedDir(stderr string, words []string) string {
 
 		if isTool := strings.HasSuffix(path.Dir(name), "bin"); i >= 0 && isTool && jobflags.Exists(file) {
 			return printable.Text(fmt.Sprintf("%s was excluded, so it's an empty directory on the worker, which make treats as already built; "+
-				"hint: upload it, or create it on the worker with -setup", tasks.Shorten(emptied[i], 200)))
+				"hint: upload it, or create it on the worker with -setup", phrase.Shorten(emptied[i], 200)))
 		}
 	}
 	return ""

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -34,11 +34,11 @@ func setupHint(o *jobflags.Job, t *api.TaskStatus) string {
 		}
 
 		if o.IsInCacheDir(w) {
-			return printable.Text(tasks.Shorten(w, 200)) + " is in a -cache-dir, which a setup doesn't get; hint: use it in the command instead"
+			return printable.Text(phrase.Shorten(w, 200)) + " is in a -cache-dir, which a setup doesn't get; hint: use it in the command instead"
 		}
 		if _, err := os.Stat(w); err == nil {
 			how := strings.Replace(HowToSend(w), "-in", flag, 1)
-			return fmt.Sprintf("%s is a local file, and wasn't uploaded for the setup; hint: %s", printable.Text(tasks.Shorten(w, 200)), how)
+			return fmt.Sprintf("%s is a local file, and wasn't uploaded for the setup; hint: %s", printable.Text(phrase.Shorten(w, 200)), how)
 		}
 	}
 	return ""

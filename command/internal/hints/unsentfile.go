@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -92,7 +93,7 @@ func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
 // is empty.
 func (h *MissingFiles) unsentText(file, how, in string) string {
 	if h.o.IsInCacheDir(file) {
-		return printable.Text(tasks.Shorten(file, 200)) + " wasn't uploaded, because of -cache-dir; " +
+		return printable.Text(phrase.Shorten(file, 200)) + " wasn't uploaded, because of -cache-dir; " +
 			"hint: that directory starts empty on each worker, so run the job that fills it"
 	}
 
@@ -101,7 +102,7 @@ func (h *MissingFiles) unsentText(file, how, in string) string {
 		kind = "directory"
 	}
 
-	message := printable.Text(fmt.Sprintf("%s is a local %s, and wasn't uploaded to the worker; hint: ", tasks.Shorten(file, 200), kind))
+	message := printable.Text(fmt.Sprintf("%s is a local %s, and wasn't uploaded to the worker; hint: ", phrase.Shorten(file, 200), kind))
 	how = printable.Text(how)
 	switch {
 	case jobflags.StaysInside(file) && file != ".git" && h.o.WorksAsProject():
@@ -127,5 +128,5 @@ func (h *MissingFiles) aboutFileAbove(stderr string) string {
 
 func (h *MissingFiles) outsideText(file, root string) string {
 	return fmt.Sprintf("%s is outside the project, so it wasn't uploaded; hint: include it with: %s",
-		printable.Text(tasks.Shorten(file, 200)), h.env.LineWith("-project-root", root))
+		printable.Text(phrase.Shorten(file, 200)), h.env.LineWith("-project-root", root))
 }

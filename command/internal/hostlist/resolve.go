@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Use tells Resolve how a command is going to use the hosts that it selects.
@@ -51,7 +52,7 @@ func (u Use) resolve(t *tasks.Target, members []api.Member) error {
 		return err
 	}
 	if len(on) == 0 && len(t.On) > 0 {
-		return fmt.Errorf("-on %q contains no names; hint: list at least one host", tasks.Shorten(strings.Join(t.On, ","), 80))
+		return fmt.Errorf("-on %q contains no names; hint: list at least one host", phrase.Shorten(strings.Join(t.On, ","), 80))
 	}
 
 	except, err := expand("-except", t.Except, members)
@@ -131,5 +132,5 @@ func (u Use) warnOf(flag string, unmatched []string, members []api.Member) {
 			break
 		}
 	}
-	u.Warn(fmt.Sprintf("%s: no host matches %s; hint: %s", flag, tasks.Shorten(strings.Join(unmatched, ", "), 200), advice))
+	u.Warn(fmt.Sprintf("%s: no host matches %s; hint: %s", flag, phrase.Shorten(strings.Join(unmatched, ", "), 200), advice))
 }

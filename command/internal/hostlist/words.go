@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -35,7 +36,7 @@ func expand(flag string, words []string, members []api.Member) (names []string, 
 
 		content, err := text.ReadFile(path, maxFileBytes)
 		if err != nil {
-			return nil, fmt.Errorf("%s %s: %w", flag, tasks.Shorten(word, 80), err)
+			return nil, fmt.Errorf("%s %s: %w", flag, phrase.Shorten(word, 80), err)
 		}
 		names = append(names, splitLines(string(content), isMember)...)
 	}

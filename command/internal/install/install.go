@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -87,7 +87,7 @@ func (o *installOptions) check(hosts []string) error {
 func parseAgentOptions(args []string) (*agentcmd.Options, error) {
 	for _, a := range args {
 		if strings.ContainsFunc(a, unicode.IsControl) {
-			return nil, fmt.Errorf("%q contains a control character, which isn't allowed in a service file", tasks.Shorten(a, 80))
+			return nil, fmt.Errorf("%q contains a control character, which isn't allowed in a service file", phrase.Shorten(a, 80))
 		}
 	}
 
@@ -168,7 +168,7 @@ func installWith(e *cmdutil.Env, o *installOptions, source *secret.Source) (int,
 	}
 
 	if !in.isLocal() {
-		e.Status("the agent is up on %d of %d %s", up, len(hosts), tasks.Plural(len(hosts), "host", "hosts"))
+		e.Status("the agent is up on %d of %d %s", up, len(hosts), phrase.Plural(len(hosts), "host", "hosts"))
 	}
 	if up < len(hosts) {
 		return cmdutil.ExitFailed, nil

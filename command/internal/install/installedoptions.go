@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -99,5 +99,5 @@ func openrcOptions(script string) ([]string, error) {
 }
 
 func notLiteral(word string) error {
-	return fmt.Errorf("only the service manager can expand %s", tasks.Shorten(word, 80))
+	return fmt.Errorf("only the service manager can expand %s", phrase.Shorten(word, 80))
 }

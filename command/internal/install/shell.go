@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // sshOptions make ssh fail instead of waiting for a password or for a dead host. Any options in
@@ -49,7 +49,7 @@ func (t *targets) check(hosts []string) error {
 	isOdd := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	for _, h := range hosts {
 		if h == "" || strings.HasPrefix(h, "-") || strings.ContainsFunc(h, isOdd) {
-			return fmt.Errorf("invalid host %q: expected an ssh destination, such as root@web1", tasks.Shorten(h, 80))
+			return fmt.Errorf("invalid host %q: expected an ssh destination, such as root@web1", phrase.Shorten(h, 80))
 		}
 		if !slices.Contains(t.hosts, h) {
 			t.hosts = append(t.hosts, h)

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // AttachCommand is "scagent attach".
@@ -202,7 +203,7 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 
 	run, err := finalOverview(ctx, a.client, a.Resumer, a.id)
 	if run.Unsent > 0 && run.Done < run.Count && !run.Found {
-		a.env.Warn("%d more %s never submitted; hint: finish the job with: scagent retry %s", run.Unsent, tasks.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
+		a.env.Warn("%d more %s never submitted; hint: finish the job with: scagent retry %s", run.Unsent, phrase.Plural(run.Unsent, "input was", "inputs were"), a.id.Short())
 	}
 
 	var received *api.RunSummary

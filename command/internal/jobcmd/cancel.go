@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -78,8 +79,8 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 	case !o.JSON && allCancelled && stopped == 0:
 		e.Status("nothing to cancel: %s", o.whyNothing(len(ids)))
 	case o.JSON || allCancelled: // -json reports the count also after an error
-		stopping := render.If(running > 0, fmt.Sprintf("; note: %d %s stopping; hint: check the progress with: scagent tasks", running, tasks.Plural(running, "is still", "are still")))
-		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
+		stopping := render.If(running > 0, fmt.Sprintf("; note: %d %s stopping; hint: check the progress with: scagent tasks", running, phrase.Plural(running, "is still", "are still")))
+		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, phrase.Plural(stopped, "task", "tasks"), stopping)
 		err = cmp.Or(err, reportErr)
 	}
 
@@ -140,7 +141,7 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 	}
 
 	others := render.Prefixed(", including jobs owned by ", otherOwners(runs, api.IdentityOf(&info)))
-	question := fmt.Sprintf("Cancel %d %s with %d %s%s?", len(runs), tasks.Plural(len(runs), "job", "jobs"), open, tasks.Plural(open, "task", "tasks"), others)
+	question := fmt.Sprintf("Cancel %d %s with %d %s%s?", len(runs), phrase.Plural(len(runs), "job", "jobs"), open, phrase.Plural(open, "task", "tasks"), others)
 	if confirmed := e.Confirm(question); !confirmed {
 		return nil, errors.New("nothing was cancelled")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // ChangeCommand is "scagent change".
@@ -105,7 +106,7 @@ func changeOwnJobs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ch
 		return 0, fmt.Errorf("none of your unfinished jobs has a limit with the name and duration of %s"+
 			"; hint: see a job's limits with: scagent status ID; hint: to change a job from another user or host, give its ID", limit)
 	}
-	return cmdutil.ExitOK, o.Report(e, &answer, "%d %s the limit %s", n, tasks.Plural(n, "job now has", "jobs now have"), limit)
+	return cmdutil.ExitOK, o.Report(e, &answer, "%d %s the limit %s", n, phrase.Plural(n, "job now has", "jobs now have"), limit)
 }
 
 // addSettings adds status fields for whether an unfinished job is held, and for its priority and

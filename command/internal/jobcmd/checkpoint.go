@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -51,7 +52,7 @@ func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
 	}
 
 	if saved > 0 {
-		b.Add("Checkpoints", fmt.Sprintf("for %d %s, the oldest saved %s ago", saved, tasks.Plural(saved, "task", "tasks"), secondsText(oldest)))
+		b.Add("Checkpoints", fmt.Sprintf("for %d %s, the oldest saved %s ago", saved, phrase.Plural(saved, "task", "tasks"), secondsText(oldest)))
 	}
 	b.Add("Not saved", problem)
 

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // FetchCommand is "scagent fetch".
@@ -42,7 +42,7 @@ func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
 		}
 		for _, p := range operands[1:] {
 			if _, err := path.Match(p, ""); err != nil {
-				return fmt.Errorf("invalid pattern %q: expected a file pattern such as *.gz", tasks.Shorten(p, 80))
+				return fmt.Errorf("invalid pattern %q: expected a file pattern such as *.gz", phrase.Shorten(p, 80))
 			}
 		}
 		return nil
@@ -129,7 +129,7 @@ func (f *fetchRun) writeResults(ctx context.Context) error {
 
 	addsToEarlierFetch := hadAllGone && f.Receiver.Tally().Written > 0 && f.before.Retries != nil
 	if f.gone > 0 && addsToEarlierFetch {
-		f.env.Note("the files of %d %s were already downloaded", f.gone, tasks.Plural(f.gone, "task", "tasks"))
+		f.env.Note("the files of %d %s were already downloaded", f.gone, phrase.Plural(f.gone, "task", "tasks"))
 		f.gone = 0
 	}
 	return cmp.Or(err, checkResultsAreKept(&f.before.RunSummary, job.Results))
@@ -172,7 +172,7 @@ func (f *fetchRun) report(done delivery.Tally) {
 	if done.ProjectTasks > 0 {
 		e.Status("%s", describeChanges(done))
 	} else if done.Written > 0 {
-		e.Status("downloaded %d %s from %d %s", done.Written, tasks.Plural(done.Written, "file", "files"), done.Tasks, tasks.Plural(done.Tasks, "task", "tasks"))
+		e.Status("downloaded %d %s from %d %s", done.Written, phrase.Plural(done.Written, "file", "files"), done.Tasks, phrase.Plural(done.Tasks, "task", "tasks"))
 	}
 	if done.LeftTemp {
 		e.Note("%s", delivery.TempNote(f.Job))
@@ -182,18 +182,18 @@ func (f *fetchRun) report(done delivery.Tally) {
 		e.Warn("%s", missing)
 	} else if f.before.FinishedAt == nil {
 		open := f.before.Queued + f.before.Running
-		e.Warn("%d %s finished yet; hint: download the rest later with: scagent fetch %s", open, tasks.Plural(open, "task hasn't", "tasks haven't"), f.Job.Short())
+		e.Warn("%d %s finished yet; hint: download the rest later with: scagent fetch %s", open, phrase.Plural(open, "task hasn't", "tasks haven't"), f.Job.Short())
 	}
 }
 
 // describeChanges says what fetch has done to a project.
 func describeChanges(done delivery.Tally) string {
-	text := fmt.Sprintf("downloaded %d new or changed %s", done.Written, tasks.Plural(done.Written, "file", "files"))
+	text := fmt.Sprintf("downloaded %d new or changed %s", done.Written, phrase.Plural(done.Written, "file", "files"))
 	if n := done.Removed; n > 0 {
 		text += fmt.Sprintf(" and deleted %d", n)
 	}
 	if n := done.Earlier; n > 0 {
-		text += fmt.Sprintf("; note: the changes from %d %s were already applied", n, tasks.Plural(n, "task", "tasks"))
+		text += fmt.Sprintf("; note: the changes from %d %s were already applied", n, phrase.Plural(n, "task", "tasks"))
 	}
 	return text
 }

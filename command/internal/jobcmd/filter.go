@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // listFilter implements the -owner and -since options of "scagent tasks". The command does the
@@ -84,7 +84,7 @@ func narrow[T any](e *cmdutil.Env, o *tasksOptions, noun string, list []T, descr
 		return list
 	}
 
-	e.Note(listCut+listCutHint, o.limit, tasks.Plural(o.limit, noun, noun+"s"))
+	e.Note(listCut+listCutHint, o.limit, phrase.Plural(o.limit, noun, noun+"s"))
 	if o.after != "" {
 		return list[:o.limit]
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // listHere lists the tasks that run on the agent's host, for any user.
@@ -23,7 +24,7 @@ func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	if o.Flags.IsSet("limit") && len(list) > o.limit {
 		list = list[len(list)-o.limit:]
-		e.Note(listCut+listCutHint, o.limit, tasks.Plural(o.limit, "task", "tasks"))
+		e.Note(listCut+listCutHint, o.limit, phrase.Plural(o.limit, "task", "tasks"))
 	}
 
 	if o.JSON {
@@ -61,6 +62,6 @@ func hereTable(list []api.HostTask, now time.Time, terminal bool) render.Table {
 func pointToHere(e *cmdutil.Env, info *api.Info, states []string) {
 	wantsRunning := len(states) == 0 || slices.Contains(states, string(tasks.StateRunning))
 	if n := info.Busy; n > 0 && wantsRunning {
-		e.Messages().Print(cmdmsg.Note, "%d %s busy on this host; hint: see what is running with: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
+		e.Messages().Print(cmdmsg.Note, "%d %s busy on this host; hint: see what is running with: scagent tasks -here", n, phrase.Plural(n, "slot is", "slots are"))
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 var errSeveralIDs = errors.New("too many arguments: expected one job or task ID")
@@ -32,7 +33,7 @@ func CheckIDs(operands []string) error {
 	}
 
 	for _, word := range operands {
-		if word == "" || word != tasks.Line(word) {
+		if word == "" || word != phrase.Line(word) {
 			return fmt.Errorf("%w %.40q; hint: find the ID with: scagent tasks", tasks.ErrBadID, word)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -163,7 +164,7 @@ func (l *logFilter) lostValuesError() error {
 	if l.lostValues == 0 {
 		return nil
 	}
-	return fmt.Errorf("the agent no longer has %d function %s", l.lostValues, tasks.Plural(l.lostValues, "result", "results"))
+	return fmt.Errorf("the agent no longer has %d function %s", l.lostValues, phrase.Plural(l.lostValues, "result", "results"))
 }
 
 // inspect drops the output and the values that -stream does not select.

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // missingResults returns a warning that says how many results of a multi-task job are missing, and
@@ -18,7 +19,7 @@ func missingResults(id tasks.ID, job *api.RunSummary) string {
 	open := job.Queued + job.Running
 	notRun := job.Cancelled + job.Lost + job.Unsent
 	total := job.Count + job.Unsent
-	results := tasks.Plural(total, "result", "results")
+	results := phrase.Plural(total, "result", "results")
 
 	switch {
 	case !job.Several || id != job.Run || job.Found:
@@ -30,7 +31,7 @@ func missingResults(id tasks.ID, job *api.RunSummary) string {
 	case notRun > 0:
 		return fmt.Sprintf("missing %d of %d %s, because tasks were cancelled, lost or never submitted; hint: run them with: scagent retry %s", notRun, total, results, id.Short())
 	case job.Interrupted:
-		return fmt.Sprintf("job %s was interrupted after %d %s, so later results are missing; hint: run scagent map on the remaining inputs", id.Short(), total, tasks.Plural(total, "input", "inputs"))
+		return fmt.Sprintf("job %s was interrupted after %d %s, so later results are missing; hint: run scagent map on the remaining inputs", id.Short(), total, phrase.Plural(total, "input", "inputs"))
 	}
 	return ""
 }
@@ -42,12 +43,12 @@ func checkResultsAreKept(job *api.RunSummary, read int) error {
 		return nil
 	}
 	return fmt.Errorf("the agent didn't keep the results of %d of %d successful %s; hint: use the output that the original command wrote, or rerun the job",
-		job.Done-read, job.Done, tasks.Plural(job.Done, "task", "tasks"))
+		job.Done-read, job.Done, phrase.Plural(job.Done, "task", "tasks"))
 }
 
 // FilesGoneError returns the error for count tasks whose result files the agent no longer has.
 func FilesGoneError(count int) error {
-	return fmt.Errorf("the agent no longer has the files of %d %s; hint: unless you already downloaded them, submit the %[2]s again", count, tasks.Plural(count, "task", "tasks"))
+	return fmt.Errorf("the agent no longer has the files of %d %s; hint: unless you already downloaded them, submit the %[2]s again", count, phrase.Plural(count, "task", "tasks"))
 }
 
 // ExplainRemoval adds a note to missing, an error about missing results, that says when and why the

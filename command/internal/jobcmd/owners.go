@@ -8,8 +8,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // onlyMine returns a client that lists only the jobs of this user.
@@ -29,7 +29,7 @@ func noteJobsWithoutOwner(ctx context.Context, e *cmdutil.Env, cl *client.Client
 	runs = slices.DeleteFunc(openFromHost(runs, info.ID), func(r api.RunSummary) bool { return r.Owner != "" })
 
 	if n := len(runs); n > 0 {
-		e.Warn("-mine skips %d %s stored without an owner; hint: cancel by ID instead, using the list from: scagent tasks", n, tasks.Plural(n, "job", "jobs"))
+		e.Warn("-mine skips %d %s stored without an owner; hint: cancel by ID instead, using the list from: scagent tasks", n, phrase.Plural(n, "job", "jobs"))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // listPool lists the open jobs of all agents.
@@ -32,7 +32,7 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 
 	list := slices.DeleteFunc(all.Jobs, func(j api.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
 	if len(list) > o.limit {
-		e.Note(listCut+"; note: slots in use by all jobs: %s"+listCutHint, o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
+		e.Note(listCut+"; note: slots in use by all jobs: %s"+listCutHint, o.limit, phrase.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
 		list = list[:o.limit]
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // reportOf fetches the report on a finished job or a schedule. For any other job, it returns the
@@ -79,7 +80,7 @@ func addSlowest(b *render.Fields, r *api.Report, ofSample string) {
 
 	var hosts []string
 	for _, h := range r.Hosts[:min(len(r.Hosts), maxSlowestShown)] {
-		hosts = append(hosts, fmt.Sprintf("%s %s (%d %s)", h.Worker, runTimeText(h.MedianSeconds), h.Tasks, tasks.Plural(h.Tasks, "task", "tasks")))
+		hosts = append(hosts, fmt.Sprintf("%s %s (%d %s)", h.Worker, runTimeText(h.MedianSeconds), h.Tasks, phrase.Plural(h.Tasks, "task", "tasks")))
 	}
 	if len(hosts) > 1 {
 		b.Add("By host", "median times on the slowest hosts"+ofSample+": "+strings.Join(hosts, ", "))

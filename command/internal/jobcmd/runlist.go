@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // TaskTable builds a table of tasks and jobs, as "scagent tasks" prints it. A job with a single
@@ -189,7 +190,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
 	parts = append(parts, render.If(r.Held && r.Running > 0, "held")) // with no running tasks, Waits already says so
 	if r.Retries != nil {
-		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), tasks.Plural(len(*r.Retries), "retry", "retries")))
+		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), phrase.Plural(len(*r.Retries), "retry", "retries")))
 	}
 
 	ran := r.Done + r.Failed + r.Lost

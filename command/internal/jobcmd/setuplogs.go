@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -179,7 +180,7 @@ func (p *setupPrinter) printLocked(log tasks.SetupLog) {
 func (p *setupPrinter) writeLinesLocked(log tasks.SetupLog, missingBytes int64) {
 	prefix := "setup on " + printable.Text(log.Worker) + ": "
 	if missingBytes > 0 {
-		p.out.Warn("%s%d %s of output omitted", prefix, missingBytes, tasks.Plural(int(missingBytes), "byte", "bytes"))
+		p.out.Warn("%s%d %s of output omitted", prefix, missingBytes, phrase.Plural(int(missingBytes), "byte", "bytes"))
 	}
 	if p.options.noPrefix {
 		prefix = ""

@@ -13,10 +13,11 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestWaitSaysOnceWhyJobIsStalled(t *testing.T) {
-	noRoom := api.RunSummary{Waits: tasks.FilesWaitText + "n1", Wait: &tasks.Wait{Code: tasks.WaitFiles}}
+	noRoom := api.RunSummary{Waits: phrase.FilesWaitText + "n1", Wait: &tasks.Wait{Code: tasks.WaitFiles}}
 	noWorker := api.RunSummary{Waits: "1 is too old", Wait: &tasks.Wait{Code: tasks.WaitNoMatch}}
 
 	synctest.Test(t, func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // StatusCommand is "scagent status".
@@ -165,7 +166,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *api.Report, usa
 		b.Add("Reuse", "not saved for reuse, because "+why)
 	}
 	if len(t.Result) > 0 && string(t.Result) != "null" && !opaque.IsAnswer(t.Kind, t.Result) {
-		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
+		b.Add("Result", phrase.Shorten(string(t.Result), 1000))
 	}
 	addFiles(b, t)
 	addRemoval(b, run)

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outside"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/shell"
@@ -62,7 +63,7 @@ func skippedName(sent *projectdir.Listing, dir string) string {
 
 	name, isInside := projectdir.NameOf(sent.Project, dir)
 	info, err := os.Lstat(dir)
-	if !isInside || name == "." || err != nil || !info.IsDir() || sent.Sends(name) || sent.Project.IsInCacheDir(name) {
+	if !isInside || name == "." || err != nil || !info.IsDir() || sent.Sends(name) || project.IsInCacheDir(sent.Project, name) {
 		return ""
 	}
 	return name

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // CalleeFlags defines -py, -node and -interpreter.
@@ -64,9 +65,9 @@ func (o *Job) CheckCallee() error {
 
 	switch file, function := o.splitCallee(); {
 	case o.python != "" && (file == "" || function == ""):
-		return fmt.Errorf("invalid -py %q: expected FILE:FUNCTION, such as fit.py:score", tasks.Shorten(o.python, 80))
+		return fmt.Errorf("invalid -py %q: expected FILE:FUNCTION, such as fit.py:score", phrase.Shorten(o.python, 80))
 	case file == "":
-		return fmt.Errorf("invalid -node %q: expected FILE or FILE:EXPORT, such as render.js:page", tasks.Shorten(o.node, 80))
+		return fmt.Errorf("invalid -node %q: expected FILE or FILE:EXPORT, such as render.js:page", phrase.Shorten(o.node, 80))
 	}
 
 	for _, other := range notWithCallee {

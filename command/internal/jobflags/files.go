@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -123,7 +124,7 @@ func IsSent(word string, sent []transfer.InputFile) bool {
 // relative paths, as with -in {}, are covered by a single entry for the current directory. That
 // entry also distinguishes jobs with the same -name. It returns nil if the job has neither files
 // nor a name.
-func (o *Job) FileSources() tasks.Sources {
+func (o *Job) FileSources() uploaded.Sources {
 	if len(o.Flags.Given("in", "setup-in", "name")) == 0 && len(o.SentFiles()) == 0 && o.Script == "" {
 		return nil
 	}

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -148,5 +148,5 @@ func FilesOf(paths []InputPath, in *replacement.Input) (files []transfer.InputFi
 type OutsideError struct{ Name string }
 
 func (e OutsideError) Error() string {
-	return tasks.Shorten(printable.Text(e.Name), 200) + " is outside the current directory"
+	return phrase.Shorten(printable.Text(e.Name), 200) + " is outside the current directory"
 }

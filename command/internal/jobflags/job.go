@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Job holds the values of the shared flags. Parsing them doesn't contact an agent, and opens no
@@ -126,13 +127,13 @@ func (o *Job) CheckRest() error {
 func (o *Job) checkText() error {
 	for _, flag := range o.Flags.Given("js", "func", "py", "node", "git", "interpreter", "where", "prefer", "on", "except") {
 		if v := o.valueOf(flag); !utf8.ValidString(v) {
-			return fmt.Errorf("invalid %s %q: expected UTF-8", flag, tasks.Shorten(v, 80))
+			return fmt.Errorf("invalid %s %q: expected UTF-8", flag, phrase.Shorten(v, 80))
 		}
 	}
 	if o.CallsFunction() {
 		for i, a := range o.Operands {
 			if !utf8.ValidString(a) {
-				return fmt.Errorf("argument %d (%q) isn't valid UTF-8, which JSON requires", i+1, tasks.Shorten(a, 80))
+				return fmt.Errorf("argument %d (%q) isn't valid UTF-8, which JSON requires", i+1, phrase.Shorten(a, 80))
 			}
 		}
 	}

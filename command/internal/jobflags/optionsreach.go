@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outside"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -174,7 +175,7 @@ func (r *Reach) Report(e *cmdutil.Env) {
 		parts = append(parts, "uploads "+list)
 	}
 	if n := len(r.variables); n > 0 {
-		parts = append(parts, fmt.Sprintf("sends the %s %s", tasks.Plural(n, "variable", "variables"), strings.Join(r.variables, ", ")))
+		parts = append(parts, fmt.Sprintf("sends the %s %s", phrase.Plural(n, "variable", "variables"), strings.Join(r.variables, ", ")))
 		r.variables = nil
 	}
 	if list := r.Written.Take(); list != "" {

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/inherited"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -68,7 +69,7 @@ func (o *ProjectOptions) IsInCacheDir(file string) bool {
 	}
 
 	name, isInside := projectdir.NameOf(o.located, file)
-	return isInside && o.located.IsInCacheDir(name)
+	return isInside && project.IsInCacheDir(o.located, name)
 }
 
 // checkProject rejects the flags that contradict -project.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // keepPath names an input after its relative path, as -relative asks. A glob is named after the
@@ -14,7 +15,7 @@ import (
 func keepPath(in *transfer.InputFile) error {
 	if !StaysInside(in.Path) {
 		return fmt.Errorf("-relative needs a relative path inside the current directory; hint: run from a directory above the file, or name it with %s",
-			tasks.QuoteWord(tasks.Shorten(in.Path, 80)+":NAME"))
+			tasks.QuoteWord(phrase.Shorten(in.Path, 80)+":NAME"))
 	}
 
 	in.Name = pathAsName(in)

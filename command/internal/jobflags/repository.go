@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/runner/git"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // gitTimeout limits each git command that runs on this host. Their results are optional, so a host
@@ -101,7 +102,7 @@ func warnOfChanges(dir string, note func(string)) {
 
 	// An entry is "XY PATH".
 	entries := strings.Split(strings.TrimSuffix(status, "\x00"), "\x00")
-	changed := fmt.Sprintf("%q", tasks.Shorten(entries[0][len("XY "):], 80))
+	changed := fmt.Sprintf("%q", phrase.Shorten(entries[0][len("XY "):], 80))
 	if more := len(entries) - 1; more > 0 {
 		changed += fmt.Sprintf(" and %d more", more)
 	}
@@ -146,7 +147,7 @@ func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 	case t.Ref == "" || t.Ref == "HEAD":
 		return fmt.Errorf("repository %.200s has no commits, or its HEAD is invalid; hint: choose a branch, tag or commit with -ref", repository)
 	default:
-		return fmt.Errorf("repository %.200s has no branch, tag or commit %q", repository, tasks.Shorten(t.Ref, 80))
+		return fmt.Errorf("repository %.200s has no branch, tag or commit %q", repository, phrase.Shorten(t.Ref, 80))
 	}
 	return nil
 }

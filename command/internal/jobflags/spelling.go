@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Speller corrects arguments and inputs that refer to a project file, but encode the accents in its
@@ -38,7 +39,7 @@ func (s *Speller) Word(word string) string {
 	onDisk := s.spellings.OnDisk(word)
 	if onDisk != word {
 		s.noted.Do(func() {
-			s.note(fmt.Sprintf("the accents in %s are encoded differently on disk, so tasks get the name as it's stored", tasks.Shorten(word, 200)))
+			s.note(fmt.Sprintf("the accents in %s are encoded differently on disk, so tasks get the name as it's stored", phrase.Shorten(word, 200)))
 		})
 	}
 	return onDisk

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -37,5 +38,5 @@ func (o *Job) Unquoted() (advice string, sure bool) {
 	at, _ := filepath.Abs(file) // with a path, LookPath finds programs outside of PATH
 	_, err = exec.LookPath(at)
 	return fmt.Sprintf("the local file %s was treated as the command; hint: to upload several files, quote the pattern: -in %s",
-		printable.Text(tasks.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
+		printable.Text(phrase.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -194,7 +195,7 @@ func (o *mapOptions) checkTask() error {
 	case err != nil || kind == "" || kind == "-git" || kind == "-file":
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:
-		return fmt.Errorf("unexpected argument %q after -shell; hint: put ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
+		return fmt.Errorf("unexpected argument %q after -shell; hint: put ::: before the inputs", phrase.Shorten(o.Operands[0], 80))
 	case kind == "-shell" || o.colsep != nil: // with -colsep, openSources checks the arguments later
 		return nil
 	}
@@ -205,7 +206,7 @@ func (o *mapOptions) checkTask() error {
 func (o *mapOptions) checkArgs() error {
 	for i, a := range o.Operands {
 		if !json.Valid([]byte(a)) && !o.parseWord(a).IsReplacement() {
-			return fmt.Errorf("argument %d (%q) isn't valid JSON or a placeholder; hint: put ::: before the inputs", i+1, tasks.Shorten(a, 80))
+			return fmt.Errorf("argument %d (%q) isn't valid JSON or a placeholder; hint: put ::: before the inputs", i+1, phrase.Shorten(a, 80))
 		}
 	}
 	return nil

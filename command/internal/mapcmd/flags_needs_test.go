@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/slotmark"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -56,7 +57,7 @@ func TestSlotMarkInInputStaysAsTyped(t *testing.T) {
 			t.Fatal(err)
 		}
 		item.Task.Env = item.Env
-		task, _ := item.Task.WithSlot(3)
+		task, _ := slotmark.Fill(*item.Task, 3)
 
 		got := task.Shell
 		switch {

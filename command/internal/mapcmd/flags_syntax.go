@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -59,7 +59,7 @@ func (o *mapOptions) checkPlaceholders() error {
 			if strings.HasSuffix(found[1], "=}") {
 				remedy = "use {.}, {/} or {//}, or change the input in -shell"
 			}
-			return fmt.Errorf("map doesn't support GNU parallel's %q; hint: %s; hint: if it's plain text, add -I {}", tasks.Shorten(found[1], 80), remedy)
+			return fmt.Errorf("map doesn't support GNU parallel's %q; hint: %s; hint: if it's plain text, add -I {}", phrase.Shorten(found[1], 80), remedy)
 		}
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -35,7 +35,7 @@ func (b *brokenJSONWatch) check(p *taskTemplate, in *replacement.Input, warn fun
 
 			b.warned = true
 			warn(fmt.Sprintf("input %d (%q) isn't valid JSON, so it's passed as a string: %v at byte %d; "+
-				"hint: fix it, or add -text to pass all inputs as strings", in.Seq, tasks.Shorten(value, 80), fault, fault.Offset))
+				"hint: fix it, or add -text to pass all inputs as strings", in.Seq, phrase.Shorten(value, 80), fault, fault.Offset))
 			return
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -149,7 +149,7 @@ func (t *inputTable) splitColumns(l *valueList, value string) []string {
 	if state != quotesClosed && !t.stray {
 		t.stray = true
 		t.note(fmt.Sprintf("%s: a cell in %q starts with a quote but doesn't end with one, so its quotes are kept",
-			l.name, tasks.Shorten(value, 40)))
+			l.name, phrase.Shorten(value, 40)))
 	}
 	return columns
 }
@@ -242,7 +242,7 @@ func (t *inputTable) addRow(in *replacement.Input, row [][]string) {
 		if len(columns) > l.width && !t.ragged {
 			t.ragged = true
 			t.note(fmt.Sprintf("%s: the row starting with %q has %d columns, more than the first row; note: only {} includes the extra columns",
-				l.name, tasks.Shorten(columns[0], 40), len(columns)))
+				l.name, phrase.Shorten(columns[0], 40), len(columns)))
 		}
 
 		for c := range l.width {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -50,7 +50,7 @@ func (c *conversionWatch) check(p *taskTemplate, in *replacement.Input, note fun
 
 			c.warned = true
 			note(fmt.Sprintf("the input %s is valid JSON, so it isn't passed as a string; hint: to pass all inputs as strings, add -text",
-				tasks.Shorten(suspect, 80)))
+				phrase.Shorten(suspect, 80)))
 			return
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -485,7 +485,7 @@ func (l *inputList) summary() {
 		parts = append(parts, "spreadsheet quotes")
 	}
 	if l.empty > 0 && !l.o.noEmpty {
-		parts = append(parts, fmt.Sprintf("%d empty %s at the end", l.empty, tasks.Plural(l.empty, "line", "lines")))
+		parts = append(parts, fmt.Sprintf("%d empty %s at the end", l.empty, phrase.Plural(l.empty, "line", "lines")))
 	}
 
 	if n := len(parts); n > 0 {

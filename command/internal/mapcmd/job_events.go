@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -362,7 +363,7 @@ func (m *mapper) rejected(job *openJob, err error) {
 		m.sealed = true
 	} else {
 		if job != nil && !errors.Is(err, tasks.ErrNoMatch) {
-			err = fmt.Errorf("input %d (%q): %w", job.Seq, tasks.Shorten(job.Text, 80), err)
+			err = fmt.Errorf("input %d (%q): %w", job.Seq, phrase.Shorten(job.Text, 80), err)
 		}
 		if m.o.pipe.on && errors.Is(err, tasks.ErrNoMatch) {
 			err = fmt.Errorf("%w; hint: to let blocks wait longer for a worker, raise -wait-workers", err)

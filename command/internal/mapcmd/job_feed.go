@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -212,7 +213,7 @@ func (m *mapper) reportUnsent(in *replacement.Input, err error) (more bool) {
 // command has already counted the failure, and ignores the task's events.
 func (m *mapper) sendDraft(in *replacement.Input, reason error) error {
 	t, _ := m.draft(in)
-	t.Draft = cmp.Or(t.Draft, &tasks.Draft{})
+	t.Draft = cmp.Or(t.Draft, &unsent.Draft{})
 	t.Draft.Reason = printable.Text(reason.Error())
 	return m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec(*t)})
 }

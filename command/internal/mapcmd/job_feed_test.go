@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestFilesOfSilentRunningTasksDoNotHoldUpOthers(t *testing.T) {
@@ -18,7 +19,7 @@ func TestFilesOfSilentRunningTasksDoNotHoldUpOthers(t *testing.T) {
 		t.Run(flags, func(t *testing.T) {
 			var both sync.WaitGroup
 			both.Add(2)
-			awaitOther := func(context.Context, *tasks.Attempt, string) tasks.Outcome {
+			awaitOther := func(context.Context, *execution.Attempt, string) tasks.Outcome {
 				both.Done()
 				both.Wait()
 				return tasks.Outcome{}

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -59,7 +60,7 @@ func (m *mapper) prepareReuse(common *tasks.Task) error {
 	m.template = newTemplate(m.o, &described)
 	m.taskMaker.template = m.template
 
-	outputs := common.CollectedOutputs()
+	outputs := outputs.Collected(common)
 	for _, r := range slices.Concat(m.o.each.results, m.o.each.temp) {
 		outputs = append(outputs, r.Flag)
 	}

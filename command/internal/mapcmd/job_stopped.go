@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -88,7 +88,7 @@ func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (te
 		if hasRest {
 			text += " (except inputs that were never submitted)"
 		} else if unsubmitted > 0 {
-			text += fmt.Sprintf(" (except %d that %s never submitted)", unsubmitted, tasks.Plural(unsubmitted, "was", "were"))
+			text += fmt.Sprintf(" (except %d that %s never submitted)", unsubmitted, phrase.Plural(unsubmitted, "was", "were"))
 		}
 		text += " with: scagent retry " + m.batch.Run.Short()
 	}

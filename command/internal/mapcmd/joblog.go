@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -119,7 +120,7 @@ func (l *joblog) noteSkipped() {
 	}
 
 	l.note(fmt.Sprintf("skipped %[2]d %[3]s with a different command, %[1]q",
-		tasks.Shorten(l.done.otherCommand, 80), n, tasks.Plural(n, "input that was run", "inputs that were run")))
+		phrase.Shorten(l.done.otherCommand, 80), n, phrase.Plural(n, "input that was run", "inputs that were run")))
 }
 
 // read loads the joblog to find out which inputs are done. Unless dryRun is set, it also prepares
@@ -232,7 +233,7 @@ func parseJob(line string) (seq int, ok bool, command string, err error) {
 			return seq, exit == 0 && signal == 0, strings.ReplaceAll(f[commandColumn], "\x00", "\n"), nil
 		}
 	}
-	return 0, false, "", fmt.Errorf("isn't a job log row: %q", tasks.Shorten(strings.TrimSpace(line), 40))
+	return 0, false, "", fmt.Errorf("isn't a job log row: %q", phrase.Shorten(strings.TrimSpace(line), 40))
 }
 
 // nameJoblog identifies the joblog in r, so that the agent can find the checkpoints that belong to

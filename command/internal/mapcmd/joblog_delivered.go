@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // readDelivered returns the joblog rows of the tasks whose changes were applied to the project in
@@ -56,7 +57,7 @@ func (l *joblog) writeDelivered() {
 
 	l.out.WriteString(strings.Join(l.deliveredRows(), ""))
 	l.note(fmt.Sprintf("%d more %s already changed the project, so %s won't run again",
-		n, tasks.Plural(n, "task has", "tasks have"), tasks.Plural(n, "it", "they")))
+		n, phrase.Plural(n, "task has", "tasks have"), phrase.Plural(n, "it", "they")))
 }
 
 func (l *joblog) deliveredRows() []string {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -95,12 +96,12 @@ func (m *mapper) noteUnwritten(job *openJob, err error) {
 		}
 	}
 
-	others := fmt.Sprintf(" and %d %s", m.sameConflicts, tasks.Plural(m.sameConflicts, "other", "others"))
+	others := fmt.Sprintf(" and %d %s", m.sameConflicts, phrase.Plural(m.sameConflicts, "other", "others"))
 	m.failed = fmt.Errorf("input %d%s: %w", job.Seq, render.If(m.sameConflicts > 0, others), err)
 	if m.sameConflicts > 0 {
 		m.failed = fmt.Errorf("%w; note: the other tasks' versions are in .scagent-conflicts too, in one directory per task", m.failed)
 	}
 	if unnamed := m.conflicts - maxNamedConflicts; unnamed > 0 {
-		m.failed = fmt.Errorf("%w; note: %d more %s conflicts", m.failed, unnamed, tasks.Plural(unnamed, "task has", "tasks have"))
+		m.failed = fmt.Errorf("%w; note: %d more %s conflicts", m.failed, unnamed, phrase.Plural(unnamed, "task has", "tasks have"))
 	}
 }

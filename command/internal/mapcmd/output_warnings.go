@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // fileWarnings prints each warning about result files once, however many tasks cause it.
@@ -47,6 +47,6 @@ func (w *fileWarnings) printRepeats(p cmdmsg.Printer) {
 		if more := len(seqs) - maxListed; more > 0 {
 			list += fmt.Sprintf(" and %d more", more)
 		}
-		p.Warn("%s %s: %s", tasks.Plural(len(seqs), "input", "inputs"), list, cmdmsg.Summary(text))
+		p.Warn("%s %s: %s", phrase.Plural(len(seqs), "input", "inputs"), list, cmdmsg.Summary(text))
 	}
 }

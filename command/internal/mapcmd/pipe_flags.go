@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -95,7 +95,7 @@ func (o *mapOptions) checkNoInputUsed() error {
 
 	for _, text := range o.replacedTexts() {
 		if w := o.parseWord(text); w.Fill(one, asIs) != w.Fill(other, asIs) {
-			return fmt.Errorf("%q refers to an input, but -pipe supports only {#} and {%%}; hint: if the braces are plain text, add -I ,,", tasks.Shorten(text, 80))
+			return fmt.Errorf("%q refers to an input, but -pipe supports only {#} and {%%}; hint: if the braces are plain text, add -I ,,", phrase.Shorten(text, 80))
 		}
 	}
 	return nil

@@ -3,7 +3,7 @@ package mapcmd
 import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // printsPrefix reports whether the output must stop at the first unfinished block, as it must with
@@ -53,7 +53,7 @@ func (m *mapper) setPrinter() {
 func (m *mapper) noteDropped() {
 	if m.prefix != nil && len(m.prefix.finished) > 0 {
 		n := len(m.prefix.finished)
-		m.Out.Warn("the output stops at the first unfinished block, so %d later %s must run again", n, tasks.Plural(n, "block", "blocks"))
+		m.Out.Warn("the output stops at the first unfinished block, so %d later %s must run again", n, phrase.Plural(n, "block", "blocks"))
 	}
 }
 

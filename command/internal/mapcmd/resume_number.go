@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -246,5 +246,5 @@ func hasParts(line string, parts []string) bool {
 
 // describe returns the message for a row that doesn't match the input with the same number.
 func (l *foreignLine) describe(seq int) string {
-	return fmt.Sprintf("task %d was logged with a different command or input, %q; note: inputs that aren't in the log will run", seq, tasks.Shorten(l.text, 80))
+	return fmt.Sprintf("task %d was logged with a different command or input, %q; note: inputs that aren't in the log will run", seq, phrase.Shorten(l.text, 80))
 }

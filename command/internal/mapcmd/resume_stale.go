@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -183,7 +183,7 @@ func (c changedFiles) String() string {
 		if len(names) == maxNamedFiles {
 			return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(c)-maxNamedFiles)
 		}
-		names = append(names, tasks.Shorten(path, 200))
+		names = append(names, phrase.Shorten(path, 200))
 	}
 	return strings.Join(names, ", ")
 }

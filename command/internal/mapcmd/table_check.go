@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/hints"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -136,7 +136,7 @@ func checkSeparator(l *valueList, use *columnUse) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %s isn't a column; hint: to split the cell %q, use %s",
-		l.name, wordFor(strings.Split(cell, separator)), tasks.Shorten(cell, 80), hints.ColsepFlag(separator))
+		l.name, wordFor(strings.Split(cell, separator)), phrase.Shorten(cell, 80), hints.ColsepFlag(separator))
 }
 
 // checkFirstRow returns an error if a column that the command needs appears only in a later row,
@@ -158,7 +158,7 @@ func (t *inputTable) checkFirstRow(l *valueList, use *columnUse) error {
 		cells, _ := t.format.split(row)
 		if word := use.wordInTitledTable(l, cells); word != "" {
 			return fmt.Errorf("%s: %s is a column in the row %q, but not in the first row; hint: %s; hint: if it's plain text, choose another placeholder with -I",
-				l.name, word, tasks.Shorten(row, 40), t.remedyForTitle())
+				l.name, word, phrase.Shorten(row, 40), t.remedyForTitle())
 		}
 
 		// Stop early on standard input, which may be slow, so that the first task doesn't wait
@@ -203,7 +203,7 @@ func (u *columnUse) wordInTitledTable(l *valueList, cells []string) string {
 
 // warnOfOddHeader prints a warning if a header looks like a title, or like a row with another separator.
 func (t *inputTable) warnOfOddHeader(l *valueList) {
-	header := tasks.Shorten(l.first[0], 80)
+	header := phrase.Shorten(l.first[0], 80)
 	cell, separator := hints.FindUnsplit(l.first, func([]string) bool { return true })
 	switch {
 	case l.width == 1 && cell != "":

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -40,7 +40,7 @@ func (s *shortRows) check(row string) string {
 
 	s.format = nil
 	return fmt.Sprintf("%q has only %d of the header's %d columns, so the rest are empty",
-		tasks.Shorten(row, 40), len(columns), s.width)
+		phrase.Shorten(row, 40), len(columns), s.width)
 }
 
 // withEmptyCells returns a copy of row in which each list's cells are padded with empty ones to
@@ -73,7 +73,7 @@ func (t *inputTable) needsEmptyCells(in, full *replacement.Input) bool {
 	if !t.padded {
 		t.padded = true
 		t.note(fmt.Sprintf("the row starting with %q has fewer columns than the first row, so the rest are empty",
-			tasks.Shorten(in.Values[0], 40)))
+			phrase.Shorten(in.Values[0], 40)))
 	}
 	return true
 }
@@ -127,6 +127,6 @@ func (t *inputTable) warnOfEqualNames() {
 
 		warned[name] = true
 		t.note(fmt.Sprintf("columns %d and %d are both named %q, so the name refers to the first; hint: rename the second, or use its number",
-			first[name], i+1, tasks.Shorten(name, 40)))
+			first[name], i+1, phrase.Shorten(name, 40)))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -241,7 +242,7 @@ func (p *perInput) outsideError(flag, path string) error {
 		}
 	}
 	return flagError{fmt.Errorf("-%s: %s is outside the current directory, so it needs a name on the worker; hint: use that name in the command, and give it with: %s",
-		flag, tasks.Shorten(printable.Text(path), 200), strings.Join(flags, " "))}
+		flag, phrase.Shorten(printable.Text(path), 200), strings.Join(flags, " "))}
 }
 
 // variablesOf returns the values of -env for an input, or nil.

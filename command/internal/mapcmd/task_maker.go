@@ -13,7 +13,10 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/aspect/slotmark"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
 	"github.com/scagent/scagent/tasks/reuse"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -23,7 +26,7 @@ import (
 type taskMaker struct {
 	o        *mapOptions
 	template *taskTemplate
-	place    string // where map is running, for tasks.Draft.Place
+	place    string // where map is running, for unsent.Draft.Place
 
 	// results maps the hash of each result's local path to the number of its input. It stores
 	// hashes because there may be millions of paths.
@@ -62,7 +65,7 @@ func (m *taskMaker) itemOf(job *openJob) (item taskbuild.Item, err error) {
 // bareTask returns the task of an input, without the parts that the builder adds.
 func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 	if m.template.name != "" && !utf8.ValidString(in.Text) {
-		return nil, flagError{fmt.Errorf("%q isn't valid UTF-8, which function arguments must be", tasks.Shorten(in.Text, 80))}
+		return nil, flagError{fmt.Errorf("%q isn't valid UTF-8, which function arguments must be", phrase.Shorten(in.Text, 80))}
 	}
 
 	if m.template.common.Kind == tasks.File && !utf8.ValidString(in.Text) {
@@ -75,7 +78,7 @@ func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 
 	t := m.template.task(in)
 	if t.UsesSlot && strings.Contains(in.Text, tasks.SlotMark) {
-		t.KeepSlotMarks(m.template.withDirAndEnv(&m.o.each, in), m.template.withDirAndEnv(&m.o.each, in.WithMaskedSlotMarks()))
+		slotmark.KeepLiteral(t, m.template.withDirAndEnv(&m.o.each, in), m.template.withDirAndEnv(&m.o.each, in.WithMaskedSlotMarks()))
 	}
 
 	if err := m.o.each.addCheckpoints(t, in); err != nil {
@@ -116,8 +119,8 @@ func (m *taskMaker) draft(in *replacement.Input) (*tasks.Task, error) {
 	if t.Validate() != nil { // the agent would reject it
 		t = m.template.task(sampleInput(m.template.width, 1, 1))
 	}
-	t.InputText = tasks.Line(in.Text)
-	t.Draft = &tasks.Draft{Reason: printable.Text(err.Error())}
+	t.InputText = phrase.Line(in.Text)
+	t.Draft = &unsent.Draft{Reason: printable.Text(err.Error())}
 	return t, err
 }
 
@@ -134,9 +137,9 @@ func (m *taskMaker) outline(job *openJob) (*tasks.Task, error) {
 		return nil, err
 	}
 
-	d := &tasks.Draft{Place: m.place, Stdin: rawtext.Escape(item.StdinFile)}
+	d := &unsent.Draft{Place: m.place, Stdin: rawtext.Escape(item.StdinFile)}
 	for _, f := range item.Files {
-		d.Files = append(d.Files, tasks.DraftFile{Path: rawtext.Escape(f.Path), Name: rawtext.Escape(f.Name), Pattern: rawtext.Escape(f.Pattern)})
+		d.Files = append(d.Files, unsent.DraftFile{Path: rawtext.Escape(f.Path), Name: rawtext.Escape(f.Name), Pattern: rawtext.Escape(f.Pattern)})
 	}
 	if d.LacksFiles() {
 		item.Task.Draft = d
@@ -154,7 +157,7 @@ func (m *taskMaker) checkFiles(t *tasks.Task) error {
 
 // describeInput records the input in t, for display in task listings and for a later retry.
 func (m *taskMaker) describeInput(t *tasks.Task, in *replacement.Input) {
-	t.InputText = tasks.Line(in.Text)
+	t.InputText = phrase.Line(in.Text)
 
 	origin := &tasks.Origin{
 		Names:    m.o.table.names,
@@ -180,7 +183,7 @@ func (m *taskMaker) firstResult(job *openJob) error {
 	for _, p := range job.places {
 		hash := maphash.String(m.seed, p.Here)
 		if first, twice := m.results[hash]; twice && int(first) != job.Seq {
-			return fmt.Errorf("its result %s would overwrite the result of input %d", tasks.Shorten(printable.Text(p.Here), 200), first)
+			return fmt.Errorf("its result %s would overwrite the result of input %d", phrase.Shorten(printable.Text(p.Here), 200), first)
 		}
 		m.results[hash] = int32(job.Seq)
 	}

@@ -13,10 +13,11 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {
-	lab := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+	lab := cmdtest.NewResultLab(t, func(_ context.Context, a *execution.Attempt, _ string) tasks.Outcome {
 		fmt.Fprint(a.Stdout, programs.Expected(a.Task, filepath.FromSlash))
 		return tasks.Outcome{}
 	})
@@ -42,7 +43,7 @@ func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {
 }
 
 func TestInputsDoNotChooseShellOrSystem(t *testing.T) {
-	lab := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+	lab := cmdtest.NewResultLab(t, func(_ context.Context, a *execution.Attempt, _ string) tasks.Outcome {
 		fmt.Fprint(a.Stdout, programs.BashSyntax(a.Task), programs.NeedsUnix(a.Task))
 		return tasks.Outcome{}
 	})
@@ -66,7 +67,7 @@ func TestInputsDoNotChooseShellOrSystem(t *testing.T) {
 }
 
 func TestMessagesForUsersOfBashAndParallel(t *testing.T) {
-	lab := cmdtest.NewResultLab(t, func(context.Context, *tasks.Attempt, string) tasks.Outcome { return tasks.Outcome{} })
+	lab := cmdtest.NewResultLab(t, func(context.Context, *execution.Attempt, string) tasks.Outcome { return tasks.Outcome{} })
 
 	for line, want := range map[string]string{
 		"map cat {1} ::: a":       "{1} is left unchanged",

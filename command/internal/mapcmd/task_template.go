@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/programs"
+	"github.com/scagent/scagent/tasks/aspect/slotmark"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
@@ -80,7 +81,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	p.bashSyntax = programs.BashSyntax(&t)
 
 	sample := p.withDirAndEnv(&o.each, sampleInput(p.width, 1, 1))
-	_, p.common.UsesSlot = sample.WithSlot(1)
+	_, p.common.UsesSlot = slotmark.Fill(*sample, 1)
 
 	mayLackInput := o.array != nil || o.grouped || o.packsEach()
 	p.named = mayLackInput && !p.shows() || p.hasOnlyNumber()

@@ -7,11 +7,11 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/notice"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-func shownProgram(name string) string { return printable.Text(tasks.Shorten(name, 80)) }
+func shownProgram(name string) string { return printable.Text(phrase.Shorten(name, 80)) }
 
 // Builds detects when the tasks of a job ran different builds of the same program on different
 // workers. The zero value is ready for use.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestQuietExplainsOnlyAmbiguousStatuses(t *testing.T) {
@@ -38,19 +39,19 @@ func TestEndingNamesWorkersOnceAndOmitsLongPath(t *testing.T) {
 	}{
 		{
 			reason: tasks.SetupFailed,
-			text:   "setup failed with exit 1: oops (on n1, n2" + tasks.NoWorkerLeftText,
+			text:   "setup failed with exit 1: oops (on n1, n2" + phrase.NoWorkerLeftText,
 			cause:  tasks.Cause{PrepareError: "setup failed with exit 1: oops", FailedOn: "n1, n2"},
 			want:   "setup failed on n1, n2 with exit 1: oops",
 		},
 		{
 			reason: tasks.SetupFailed,
-			text:   "setup failed; hint: h (on n1; with another error on n2" + tasks.NoWorkerLeftText,
+			text:   "setup failed; hint: h (on n1; with another error on n2" + phrase.NoWorkerLeftText,
 			cause:  tasks.Cause{PrepareError: "setup failed; hint: h", FailedOn: "n1", FailedOtherwiseOn: "n2"},
 			want:   "setup failed on n1; note: it failed with another error on n2; hint: h",
 		},
 		{
 			reason: tasks.BadInput,
-			text:   "can't clone (on n1, n2" + tasks.NoWorkerLeftText,
+			text:   "can't clone (on n1, n2" + phrase.NoWorkerLeftText,
 			cause:  tasks.Cause{PrepareError: "can't clone", FailedOn: "n1, n2"},
 			want:   "can't clone (on n1, n2)",
 		},

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -58,7 +59,7 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 
 // entrypointLine is the message for a program that wasn't found in an image, when the image's
 // entrypoint may help.
-const entrypointLine = "a program wasn't found; hint: " + tasks.EntrypointAdvice
+const entrypointLine = "a program wasn't found; hint: " + phrase.EntrypointAdvice
 
 // line returns a message that says where the program is missing and what to do, or "" if no program
 // was missing.
@@ -67,7 +68,7 @@ func (m *missingProgram) line() string {
 		return ""
 	}
 
-	name := printable.Text(tasks.Shorten(m.name, 80))
+	name := printable.Text(phrase.Shorten(m.name, 80))
 	if m.image != "" {
 		remedy := "use an image that includes it"
 		if m.image == "mine" {

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
@@ -30,7 +31,7 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		"no message":     {exited(127, ""), "a program is missing on n1, n2\nhint: to use only hosts that have it, add -setup 'command -v NAME'"},
 		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
 		"CRLF":           {exited(127, `env: ‘sh\r’: No such file or directory`), ""},
-		"CRLF, busybox":  {exited(127, tasks.Line("env: can't execute 'sh\r': No such file or directory")), ""},
+		"CRLF, busybox":  {exited(127, phrase.Line("env: can't execute 'sh\r': No such file or directory")), ""},
 		"other status":   {exited(1, "cat: tool: No such file or directory"), ""},
 	} {
 		var s Summary

@@ -3,6 +3,7 @@ package outcome
 import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // SuggestRetry prints hints with the commands that show and rerun the failed tasks of a map job.
@@ -20,8 +21,8 @@ func (n *Tally) SuggestNextSteps(p cmdmsg.Printer, job tasks.ID, howToRerun stri
 		return
 	}
 
-	p.Hint("see the %s with: scagent status %s", tasks.Plural(failed, "failure", "failures"), job.Short())
+	p.Hint("see the %s with: scagent status %s", phrase.Plural(failed, "failure", "failures"), job.Short())
 	if howToRerun != "" {
-		p.Hint("rerun %s %s", tasks.Plural(failed, "it", "them"), howToRerun)
+		p.Hint("rerun %s %s", phrase.Plural(failed, "it", "them"), howToRerun)
 	}
 }

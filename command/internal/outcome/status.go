@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -232,5 +233,5 @@ func DroppedFiles(t *api.TaskStatus) string {
 	if host == "" {
 		return ""
 	}
-	return tasks.FilesDroppedText + printable.Text(host)
+	return phrase.FilesDroppedText + printable.Text(host)
 }

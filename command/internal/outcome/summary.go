@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -49,14 +50,14 @@ func FailedInput(in *replacement.Input) failure {
 	if in.Text == "" { // such as an empty line
 		return failure{in.Seq, fmt.Sprint("#", in.Seq)}
 	}
-	return failure{in.Seq, strconv.Quote(tasks.Shorten(in.Text, 40))}
+	return failure{in.Seq, strconv.Quote(phrase.Shorten(in.Text, 40))}
 }
 
 // FailedTask identifies a failed task, for Summary.Add.
 func FailedTask(t *api.TaskStatus) failure {
 	name := t.ID.Short()
 	if t.Input != "" {
-		name += " for " + strconv.Quote(tasks.Shorten(t.Input, 40))
+		name += " for " + strconv.Quote(phrase.Shorten(t.Input, 40))
 	}
 	return failure{t.Index, name}
 }
@@ -69,7 +70,7 @@ func (s *Summary) failureOf(t *api.TaskStatus) failure {
 	}
 
 	s.Of = "input"
-	return failure{t.Index, strconv.Quote(tasks.Shorten(t.Input, 40))}
+	return failure{t.Index, strconv.Quote(phrase.Shorten(t.Input, 40))}
 }
 
 // cause is a group of failures that have the same reason.
@@ -199,7 +200,7 @@ func (s *Summary) messages() (messages []cmdmsg.Line) {
 		add(cmdmsg.Error, s.describe(c))
 	}
 	if s.More > 0 {
-		add(cmdmsg.Error, fmt.Sprintf("%d more %s", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
+		add(cmdmsg.Error, fmt.Sprintf("%d more %s", s.More, phrase.Plural(s.More, "task failed", "tasks failed")))
 	}
 
 	if s.retried.count > 0 {
@@ -246,7 +247,7 @@ func (s *Summary) share(n named) string {
 	if s.Total > 1 {
 		return fmt.Sprintf("%d of %d tasks", n.count, s.Total)
 	}
-	return fmt.Sprintf("%d %s", n.count, tasks.Plural(n.count, "task", "tasks"))
+	return fmt.Sprintf("%d %s", n.count, phrase.Plural(n.count, "task", "tasks"))
 }
 
 // names lists the tasks of n, as in ` (inputs "7" and "9")`.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestSummaryTellsCancelledTasksFromFailedOnes(t *testing.T) {
@@ -22,7 +23,7 @@ func TestSummaryTellsCancelledTasksFromFailedOnes(t *testing.T) {
 func TestWorkersOfFailedSetupComeBeforeItsHint(t *testing.T) {
 	task := &api.TaskStatus{
 		Reason: tasks.SetupFailed,
-		Error:  "setup failed: timed out; hint: allow more time (on n1" + tasks.NoWorkerLeftText,
+		Error:  "setup failed: timed out; hint: allow more time (on n1" + phrase.NoWorkerLeftText,
 		Cause:  &tasks.Cause{Code: tasks.CauseNoWorkerLeft, PrepareError: "setup failed: timed out; hint: allow more time", FailedOn: "n1"},
 	}
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -43,7 +43,7 @@ func (t Table) Within(columns int) string {
 	for _, row := range t {
 		for i, cell := range lists.Map(row, printable.Text) {
 			if utf8.RuneCountInString(cell) > widths[i] {
-				cell = tasks.Shorten(cell, widths[i]-1)
+				cell = phrase.Shorten(cell, widths[i]-1)
 			}
 			if i < len(row)-1 {
 				fmt.Fprintf(&b, "%-*s  ", widths[i], cell)

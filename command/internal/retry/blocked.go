@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // blockedSearchLimit is how many of the newest jobs are searched for jobs that were cancelled
@@ -42,7 +43,7 @@ func (r *retrier) noteBlockedJobs(ctx context.Context, rounds []retried) {
 
 	if len(whole) > 0 {
 		r.env.Warn("%s %s cancelled because of this job; hint: rerun %s with: scagent retry %s", strings.Join(short, ", "),
-			tasks.Plural(len(whole), "was", "were"), tasks.Plural(len(whole), "it", "them"), strings.Join(whole, " "))
+			phrase.Plural(len(whole), "was", "were"), phrase.Plural(len(whole), "it", "them"), strings.Join(whole, " "))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -46,8 +47,8 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 	}
 
 	r.env.Warn("%s %s changed, but the retry of %[4]s uses the old %[3]s; hint: to upload the new %[5]s, retry with: %[6]s", names,
-		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "version", "versions"), j.id.Short(),
-		tasks.Plural(len(changed), "one", "ones"), strings.Join(flags, " "))
+		phrase.Plural(len(changed), "has", "have"), phrase.Plural(len(changed), "version", "versions"), j.id.Short(),
+		phrase.Plural(len(changed), "one", "ones"), strings.Join(flags, " "))
 }
 
 // inArgument returns the -in value that would upload f again under the name that it has in the job.

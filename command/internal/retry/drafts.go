@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/unsent"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
@@ -17,7 +18,7 @@ import (
 // packDrafts uploads the files for the tasks of a map that never received them. The paths come from
 // the agent, so it reads them only if retry is running on the map's host, in its directory and as
 // its user. The agent has already checked the user.
-func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]tasks.Draft) (map[uint32]api.DraftFiles, error) {
+func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]unsent.Draft) (map[uint32]api.DraftFiles, error) {
 	if len(drafts) == 0 {
 		return nil, nil
 	}
@@ -53,7 +54,7 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 
 // packDraft uploads the files of one draft task. It returns an error only if an upload fails. A
 // file that can't be read makes just that task fail.
-func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent api.DraftFiles, _ error) {
+func (r *retrier) packDraft(ctx context.Context, d *unsent.Draft) (sent api.DraftFiles, _ error) {
 	t := &tasks.Task{Stdin: &tasks.Content{}, Callee: &tasks.Callee{}}
 	item := taskbuild.Item{Task: t, Files: lists.Map(d.Files, inputFileOf), StdinFile: rawtext.Unescape(d.Stdin), ByHash: true}
 
@@ -72,6 +73,6 @@ func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent api.Draft
 	return sent, nil
 }
 
-func inputFileOf(f tasks.DraftFile) transfer.InputFile {
+func inputFileOf(f unsent.DraftFile) transfer.InputFile {
 	return transfer.InputFile{Path: rawtext.Unescape(f.Path), Name: rawtext.Unescape(f.Name), Pattern: rawtext.Unescape(f.Pattern)}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // writeUnreceived downloads the files of a job's earlier successful tasks, if no command has
@@ -73,14 +74,14 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	}
 
 	if n := files.Tally().Written; n > 0 {
-		f.env.Status("downloaded %d %s from tasks of %s that succeeded earlier", n, tasks.Plural(n, "file", "files"), j.id.Short())
+		f.env.Status("downloaded %d %s from tasks of %s that succeeded earlier", n, phrase.Plural(n, "file", "files"), j.id.Short())
 	}
 	if leftOut > 0 {
 		f.env.Warn("-out-dir contains only this retry's files; hint: download the files of %d earlier %s with: scagent fetch -out-dir %s %s",
-			leftOut, tasks.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
+			leftOut, phrase.Plural(leftOut, "task", "tasks"), tasks.QuoteWord(f.o.OutDir), j.id.Short())
 	}
 	if elsewhere > 0 {
-		f.env.Warn("the files of %d earlier %s were downloaded to another directory, and the agent no longer has them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
+		f.env.Warn("the files of %d earlier %s were downloaded to another directory, and the agent no longer has them", elsewhere, phrase.Plural(elsewhere, "task", "tasks"))
 	}
 	if gone > 0 {
 		return jobcmd.ExplainRemoval(ctx, f.client, j.id, jobcmd.FilesGoneError(gone))

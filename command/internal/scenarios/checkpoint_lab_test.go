@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // savingPool is a pool whose programs the test plays itself. n1 gets the commands, n2 and n3 are the workers, and
@@ -91,7 +92,7 @@ type trainingHost struct {
 	node int
 }
 
-func (h trainingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h trainingHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	r := &trainer{t: h.pool.t, node: h.node, index: a.Index, dir: spec.Dir, stdin: spec.Stdin, stdout: a.Stdout, onStop: make(chan func(), 1), exit: make(chan int, 1)}
 	h.pool.started <- r
 

@@ -28,6 +28,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 )
@@ -38,7 +39,7 @@ import (
 // recorder has the requests of commands, and the tasks that workers get. All programs fail, and all setups succeed.
 type recorder struct {
 	*savingPool
-	describe func(context.Context, *tasks.Attempt, *process.Spec) string
+	describe func(context.Context, *execution.Attempt, *process.Spec) string
 
 	mu       sync.Mutex
 	requests []string
@@ -50,7 +51,7 @@ type recordingHost struct {
 	r *recorder
 }
 
-func (h recordingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h recordingHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	if slices.Contains(spec.Argv, "prepare") {
 		return tasks.Outcome{}
 	}
@@ -125,7 +126,7 @@ func (r *recorder) writeProject(version string) {
 }
 
 // reuseKey returns the sum from which the agent makes the key of -reuse.
-func reuseKey(ctx context.Context, a *tasks.Attempt, _ *process.Spec) string {
+func reuseKey(ctx context.Context, a *execution.Attempt, _ *process.Spec) string {
 	sum, err := reuse.Sum(&tasks.Submission{Task: *a.Task}, func(c *tasks.Content) (*digest.Tree, error) {
 		packed, err := a.Open(ctx, c)
 		if err != nil {
@@ -142,7 +143,7 @@ func reuseKey(ctx context.Context, a *tasks.Attempt, _ *process.Spec) string {
 }
 
 // taskAndKey serves the Go API, which sends no request.
-func taskAndKey(ctx context.Context, a *tasks.Attempt, spec *process.Spec) string {
+func taskAndKey(ctx context.Context, a *execution.Attempt, spec *process.Spec) string {
 	text, _ := json.Marshal(api.TaskSpec(*a.Task)) // an empty text differs from the record
 	return string(text) + " " + reuseKey(ctx, a, spec)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
@@ -27,7 +28,7 @@ func TestMisplacedFieldInTaskFileIsNotBlamedOnAgent(t *testing.T) {
 }
 
 func TestAgentBeforeLastReleaseIsRefused(t *testing.T) {
-	l := cmdtest.NewResultLab(t, func(context.Context, *tasks.Attempt, string) tasks.Outcome { return tasks.Outcome{} })
+	l := cmdtest.NewResultLab(t, func(context.Context, *execution.Attempt, string) tasks.Outcome { return tasks.Outcome{} })
 	want := fmt.Sprintf("only with release %d or later\nscagent: hint: upgrade it, and restart its agent", release.Oldest)
 
 	for _, line := range []string{"submit true", "map true ::: a"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -58,7 +59,7 @@ func TestInputThatTaskRewroteWithSameBytesReplacesNoEdit(t *testing.T) {
 }
 
 func TestEditBeforeRetryStays(t *testing.T) {
-	l := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+	l := cmdtest.NewResultLab(t, func(_ context.Context, a *execution.Attempt, _ string) tasks.Outcome {
 		if a.Task.Argv[0] == "bad" {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		}
@@ -81,7 +82,7 @@ func TestTimeOfFileDecidesWithoutListOfChanges(t *testing.T) {
 	content := filepath.Join(t.TempDir(), "content")
 	cmdtest.WriteText(t, content, "new")
 
-	b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	b := apitest.New(t, func(context.Context, *execution.Attempt) tasks.Outcome {
 		time.Sleep(20 * time.Millisecond) // the times of files lag behind the clock
 		cmdtest.WriteText(t, "input", "edit")
 		cmdtest.WriteText(t, "made", "edit")

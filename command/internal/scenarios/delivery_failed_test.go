@@ -14,12 +14,13 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // halfDone is a program that leaves the files in its arguments, each with the text "half", and then reaches
 // its time limit, fails or, as "good", succeeds. With "tree" in its name the files travel as a tree.
-func halfDone(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func halfDone(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	o := tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	switch program := a.Task.Argv[0]; {
 	case strings.HasPrefix(program, "late"):

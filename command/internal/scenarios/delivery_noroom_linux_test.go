@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -29,7 +30,7 @@ func smallDisk(t *testing.T) string {
 
 // leaveBigAndSmall is leaveBig with a second file, called small.
 func leaveBigAndSmall(b **apitest.Backend) apitest.Run {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := leaveBig(b)(ctx, a)
 		o.Outputs = append(o.Outputs, tasks.OutputFile{Name: "small", Mode: 0o644, Content: tasks.Content{Inline: []byte("s")}})
 		return o

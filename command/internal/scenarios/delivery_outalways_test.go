@@ -13,9 +13,10 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
-func failsWithFiles(_ context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
+func failsWithFiles(_ context.Context, a *execution.Attempt, dir string) tasks.Outcome {
 	cmdtest.MakeFiles(a, dir)
 	return tasks.Outcome{Code: tasks.Exit, Exit: 1, Text: "exit status 1"}
 }
@@ -68,7 +69,7 @@ func TestSavedFilesArriveAfterInterrupt(t *testing.T) {
 	for _, line := range []string{"submit -out state train state", "map -out {} train {} ::: state"} {
 		t.Run(line, func(t *testing.T) {
 			c := cmdtest.NewConsole("")
-			l := cmdtest.NewResultLab(t, func(ctx context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
+			l := cmdtest.NewResultLab(t, func(ctx context.Context, a *execution.Attempt, dir string) tasks.Outcome {
 				c.SignalQueue <- os.Interrupt
 				<-ctx.Done()
 				cmdtest.MakeFiles(a, dir)
@@ -90,7 +91,7 @@ func TestSavedFilesArriveAfterInterrupt(t *testing.T) {
 func TestRepeatedSIGTERMLeavesKillToCancel(t *testing.T) {
 	c := cmdtest.NewConsole("")
 	killed := make(chan struct{})
-	l := cmdtest.NewResultLab(t, func(ctx context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+	l := cmdtest.NewResultLab(t, func(ctx context.Context, a *execution.Attempt, _ string) tasks.Outcome {
 		c.SignalQueue <- syscall.SIGTERM
 		<-ctx.Done()
 		c.SignalQueue <- syscall.SIGTERM

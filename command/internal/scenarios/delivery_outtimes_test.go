@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // These tests run in real time, because a job without a project compares the clock with file times.
@@ -21,7 +22,7 @@ func nextTick() { time.Sleep(20 * time.Millisecond) }
 // writesInOrder is a task that writes "new" to each of its arguments. The files are a second apart,
 // by a clock that is ahead by lead.
 func writesInOrder(lead time.Duration) cmdtest.TaskBody {
-	return func(_ context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
+	return func(_ context.Context, a *execution.Attempt, dir string) tasks.Outcome {
 		cmdtest.MakeFiles(a, dir)
 		for i, name := range a.Task.Argv[1:] {
 			written := time.Now().Add(lead + time.Duration(i)*time.Second)

@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // leaveBig makes a file that is too large to travel inside the result.
 func leaveBig(b **apitest.Backend) apitest.Run {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		content := bytes.Repeat([]byte(a.ID.String()), tasks.MaxInlineBytes/8)
 		hash, size, err := (*b).Store.Put(ctx, bytes.NewReader(content), 1<<20, blob.PutOptions{})
 		if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -54,7 +55,7 @@ func inDeliveryPool(t *testing.T, test func(p *deliveryPool)) {
 // NAME=TARGET a link. ?NAME fails unless the name exists.
 type fileMaker struct{ port.Network }
 
-func (fileMaker) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (fileMaker) RunProgram(_ context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	for _, step := range a.Task.Argv[1:] {
 		if err := makeFile(spec.Dir, step); err != nil {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1, Text: err.Error()}

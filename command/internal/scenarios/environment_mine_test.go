@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -114,7 +115,7 @@ type loadingHost struct {
 
 func (loadingHost) ReadsSnapshots() bool { return true }
 
-func (h loadingHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h loadingHost) RunProgram(ctx context.Context, _ *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	h.mine.starts.Add(1)
 
 	exit := &process.Exit{Started: time.Now()}

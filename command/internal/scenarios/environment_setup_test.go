@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -27,7 +28,7 @@ import (
 // A setup whose line begins with "read" fails.
 func newSetupLab(t *testing.T) *cmdtest.ResultLab {
 	l := &cmdtest.ResultLab{T: t}
-	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		s := a.Task.Setup
 		if s == nil {
 			return cmdtest.Script(ctx, a)
@@ -118,7 +119,7 @@ func TestSetupSeesItsFiles(t *testing.T) {
 }
 
 func TestMapWithSetupSendsSharedFilesAsBlobs(t *testing.T) {
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		s := a.Task.Setup
 		fmt.Fprint(a.Stdout, s.Inputs[0].Blob != "", s.Tree.Blob != "", a.Task.Inputs[0].Blob != "")
 		return tasks.Outcome{}

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // installingHost is a host in memory whose command "work" prints a line. Its setups are:
@@ -33,7 +34,7 @@ type installingHost struct {
 	setups *atomic.Int32
 }
 
-func (h installingHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h installingHost) RunProgram(ctx context.Context, _ *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	if spec.Argv[0] == "work" {
 		io.WriteString(spec.Stdout, "worked\n")
 		return tasks.Outcome{}

@@ -11,13 +11,15 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestReplacedFileOfSetupIsNamedOnceInRun(t *testing.T) {
 	t.Parallel()
-	const replaced, hint = tasks.ReplacedText + "out, which the setup made", "hint: leave it out with -exclude"
+	const replaced, hint = phrase.ReplacedText + "out, which the setup made", "hint: leave it out with -exclude"
 	const warning = replaced + "; " + hint
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.Argv[0] == "fail" {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1, Text: "exit status 1; " + warning}
 		}
@@ -27,7 +29,7 @@ func TestReplacedFileOfSetupIsNamedOnceInRun(t *testing.T) {
 	l := &cmdtest.ResultLab{T: t, Addr: addr}
 	for line, status := range map[string]int{"map run ::: 1 2 3": 0, "map fail ::: 1 2 3": 3, "submit -all run": 0, "submit fail": 1} {
 		_, said := l.RunLine(line, status)
-		if strings.Count(said, tasks.ReplacedText) != 1 || !strings.Contains(said, "scagent: warning: "+replaced+"\nscagent: "+hint+"\n") {
+		if strings.Count(said, phrase.ReplacedText) != 1 || !strings.Contains(said, "scagent: warning: "+replaced+"\nscagent: "+hint+"\n") {
 			t.Errorf("%s says %q, want the warning once", line, said)
 		}
 	}
@@ -47,7 +49,7 @@ func TestLogsShowOutputOfFailedSetupOnce(t *testing.T) {
 
 func TestBarCountsCancelledTasksApart(t *testing.T) {
 	t.Parallel()
-	_, addr := cmdtest.NewAgent(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(context.Context, *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Code: tasks.Cancelled}
 	})
 

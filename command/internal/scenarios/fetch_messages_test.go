@@ -14,12 +14,14 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // withoutOutputs runs tasks that make no files.
 func withoutOutputs(**apitest.Backend) apitest.Run {
-	return func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} }
+	return func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} }
 }
 
 func TestFetchSaysThatNoFileMatches(t *testing.T) {
@@ -90,9 +92,9 @@ func newDurableLab(t *testing.T, run func(**apitest.Backend) apitest.Run) *fetch
 }
 
 func TestFetchAndStatusSayThatFilesWereDropped(t *testing.T) {
-	const dropped = tasks.FilesDroppedText + "n1"
+	const dropped = phrase.FilesDroppedText + "n1"
 	l := newDurableLab(t, func(**apitest.Backend) apitest.Run {
-		return func(context.Context, *tasks.Attempt) tasks.Outcome {
+		return func(context.Context, *execution.Attempt) tasks.Outcome {
 			return tasks.Outcome{Code: tasks.Cancelled, Text: dropped}
 		}
 	})

@@ -16,13 +16,14 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestQuietFetchBringsRemadeTempFileToOutDirOfJob(t *testing.T) {
 	const hashOfA = "ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb"
 	l := newDurableLab(t, func(**apitest.Backend) apitest.Run {
-		return func(context.Context, *tasks.Attempt) tasks.Outcome {
+		return func(context.Context, *execution.Attempt) tasks.Outcome {
 			return tasks.Outcome{Temp: []tasks.OutputFile{{Name: "f", Mode: 0o644, Content: tasks.Content{Blob: hashOfA, Size: 1}}}}
 		}
 	})

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/tasks"
 )
 
 // makeEmpty makes empty files, and the directories above them.
@@ -225,7 +225,7 @@ func TestRetryKeepsLinks(t *testing.T) {
 func TestRetrySaysThatPatternsWereNotRecorded(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		u.makeEmpty("f")
-		id := u.failedJob(3, "submit -detach -in . -exclude "+strings.Repeat("x", tasks.MaxPackingBytes)+" fail")
+		id := u.failedJob(3, "submit -detach -in . -exclude "+strings.Repeat("x", api.MaxPackingBytes)+" fail")
 		u.wantSent("retry -wait -in . "+id+" -- ok", "f", "the agent didn't record which files")
 	})
 }

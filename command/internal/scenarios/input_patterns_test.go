@@ -10,10 +10,11 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestMapPatternsOfIn(t *testing.T) {
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		for _, in := range a.Task.Inputs {
 			a.Stdout.Write([]byte(in.Name + " "))
 		}
@@ -42,7 +43,7 @@ func TestMapPatternsOfIn(t *testing.T) {
 
 // The shell replaces a pattern without quotes by the names of the files.
 func TestAdviceForPatternWithoutQuotes(t *testing.T) {
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Text: "no such program"}
 	})
 	cmdtest.EnterDir(t, "d/a", "d/b")

@@ -9,12 +9,13 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestCancelledTaskIsStoppingUntilItEnds(t *testing.T) {
 	t.Parallel()
 	end := make(chan struct{})
-	b, addr := cmdtest.NewAgent(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	b, addr := cmdtest.NewAgent(t, func(context.Context, *execution.Attempt) tasks.Outcome {
 		<-end
 		return tasks.Outcome{}
 	})

@@ -13,11 +13,13 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // reportScript prints its command, and makes the file report.
-func reportScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func reportScript(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	line := strings.Join(a.Task.Argv, " ")
 	io.WriteString(a.Stdout, line+"\n")
 	return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "report", Mode: 0o644, Content: tasks.Content{Inline: []byte(line)}}}}
@@ -63,7 +65,7 @@ func TestWaitAndStatusNameHostThatFailedBeforeStart(t *testing.T) {
 	a := jobAgent{t, cmdtest.Serve(t, server.NewHandler(backend, server.Options{}))}
 	id := a.run("submit -every 1h -all x", 0, "")
 
-	backend.Update(tasks.Worker{ID: "gone", Name: "w3", Slots: 1, Available: true})
+	backend.Update(dispatch.Worker{ID: "gone", Name: "w3", Slots: 1, Available: true})
 	backend.Remove("gone")
 
 	run := a.run("retry "+id, 0, "")

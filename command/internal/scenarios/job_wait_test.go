@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 )
 
 func TestWaitExitStatus(t *testing.T) {
@@ -123,7 +124,7 @@ func hangUp(t *testing.T, code string) (addr, id string) {
 			return
 		}
 		asked = true
-		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: run, Tasks: []api.SubmittedTask{{ID: run.Follow()}}}})
+		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: run, Tasks: []api.SubmittedTask{{ID: taskid.Follow(run)}}}})
 		http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
 	})), run.String()
@@ -143,7 +144,7 @@ func TestBrokenStreamErrors(t *testing.T) {
 		addr, id := hangUp(t, api.CodeOwnerAway)
 		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "", "scagent: error: the owner is away\n")
 		addr, id = hangUp(t, api.CodeClosing)
-		task := hungUpRun.Follow().String() // users know a job with one task by the task's ID
+		task := taskid.Follow(hungUpRun).String() // users know a job with one task by the task's ID
 		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "",
 			"scagent: error: the agent at "+addr+" closed the connection: unexpected EOF\n"+
 				"scagent: hint: the job may still be running, so check it with: scagent status "+task+"\n")

@@ -20,7 +20,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -109,7 +109,7 @@ func TestWaitOutlastsRestartAfterLastEvent(t *testing.T) {
 
 func TestWaitSucceedsForWholeListThatAgentRemovesAtItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newFilterPool(t, func(context.Context, *tasks.Attempt, io.Reader) { time.Sleep(time.Minute) })
+		c, _ := newFilterPool(t, func(context.Context, *execution.Attempt, io.Reader) { time.Sleep(time.Minute) })
 		pipeThrough(t, c, "map -detach echo ::: 1 2", "")
 
 		con := consoleWithFaultAfterEvents(c, time.Hour, answerUnknown)

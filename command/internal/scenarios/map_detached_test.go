@@ -23,12 +23,13 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // fileScript makes a file that is named by the last argument. It fails for "bad", unless the program is "better".
-func fileScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func fileScript(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	argv := a.Task.Argv
 	in := argv[len(argv)-1]
 	o := tasks.Outcome{Outputs: []tasks.OutputFile{{Name: in + ".out", Mode: 0o644, Content: tasks.Content{Inline: []byte(strings.Join(argv, " "))}}}}
@@ -104,7 +105,7 @@ func TestDetachedMapNeedsStateDirectory(t *testing.T) {
 func TestRetryFillsInNewCommand(t *testing.T) {
 	t.Parallel()
 	ran := make(chan string, 10)
-	b := apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+	b := apitest.NewDurable(t, func(_ context.Context, a *execution.Attempt) (o tasks.Outcome) {
 		if a.Task.Argv[0] == "bad" {
 			o.Code, o.Exit, o.Text = tasks.Exit, 1, "exit status 1"
 			return o
@@ -161,7 +162,7 @@ func TestFetchUsesDirectoryOfMap(t *testing.T) {
 }
 
 func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
-	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *execution.Attempt) (o tasks.Outcome) {
 		for _, name := range a.Task.Outputs {
 			o.Outputs = append(o.Outputs, tasks.OutputFile{Name: name, Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}})
 		}
@@ -195,7 +196,7 @@ func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
 // The status of the run has the errors, grouped by cause.
 func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 	const missing = `output "*.txt" was not made`
-	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.InputText == "good" {
 			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "a.txt", Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}}}}
 		}
@@ -228,7 +229,7 @@ type fetchLab struct {
 func newFetchLab(t *testing.T) *fetchLab {
 	released := make(chan struct{})
 	l := &fetchLab{t: t, release: sync.OnceFunc(func() { close(released) }), afterResults: func() {}}
-	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.InputText == "b" {
 			<-released
 		}

@@ -11,11 +11,12 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // pack is a program that makes NAME.gz of the input NAME, and fails after that if it has
 // another argument.
-func pack(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func pack(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	o := tasks.Outcome{}
 	for _, in := range a.Task.Inputs {
 		if in.Name == a.Task.Argv[1] {
@@ -144,7 +145,7 @@ func TestMapRejectsFilesOutsideWorkDirectory(t *testing.T) {
 }
 
 func TestHintForMissingFiles(t *testing.T) {
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		a.Stderr.Write([]byte("cat: " + a.Task.Argv[1] + ": No such file or directory\n"))
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	})

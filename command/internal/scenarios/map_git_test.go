@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -46,7 +47,7 @@ func runGit(t *testing.T, args ...string) string {
 }
 
 // printGitTask prints the fields of a git task.
-func printGitTask(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func printGitTask(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	t := a.Task
 	fmt.Fprintln(a.Stdout, t.Kind, t.URL, t.Ref, t.Pre, t.Argv, t.Post, t.NoSubmodules)
 	return tasks.Outcome{}
@@ -126,7 +127,7 @@ func TestLocalRepositoryWithChangesGetsAWarning(t *testing.T) {
 
 func TestMapTellsWorkersOfANewTag(t *testing.T) {
 	enterRepository(t)
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		fmt.Fprint(a.Stdout, a.Task.Notes[git.PinnedKey])
 		return tasks.Outcome{}
 	})

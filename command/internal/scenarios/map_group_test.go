@@ -10,10 +10,11 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // packEach is a program that makes NAME.gz of each input NAME.
-func packEach(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func packEach(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	var o tasks.Outcome
 	for _, in := range a.Task.Inputs {
 		o.Outputs = append(o.Outputs, tasks.OutputFile{Name: in.Name + ".gz", Mode: 0o644, Content: in.Content})

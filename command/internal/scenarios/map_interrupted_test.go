@@ -16,13 +16,14 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // durableLab is an agent with a journal, whose tasks are those of fileScript. The task for the input "hang" runs until it is
 // stopped.
 func durableLab(t *testing.T) *fetchLab {
-	b := apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	b := apitest.NewDurable(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if a.Task.InputText == "hang" {
 			<-ctx.Done()
 			return tasks.Outcome{Code: tasks.Cancelled}

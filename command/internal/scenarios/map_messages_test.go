@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -26,7 +27,7 @@ func TestLongSetupIsReportedOnceWithoutTerminal(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			u := &retryUser{t: t}
-			u.backend = apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			u.backend = apitest.NewDurable(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 				takes, _ := time.ParseDuration(a.Task.Setup.Line)
 				a.Preparing("sets up")
 				time.Sleep(takes)

@@ -22,18 +22,19 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // filterHost is a host in memory whose programs are calls of filter.
 type filterHost struct {
 	*memnet.Host
-	filter func(context.Context, *tasks.Attempt, io.Reader)
+	filter func(context.Context, *execution.Attempt, io.Reader)
 }
 
 // workDirKey names the work directory in the context of a filter.
 type workDirKey struct{}
 
-func (h filterHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h filterHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	h.filter(context.WithValue(ctx, workDirKey{}, spec.Dir), a, spec.Stdin)
 	if ctx.Err() != nil {
 		return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
@@ -42,7 +43,7 @@ func (h filterHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *proc
 }
 
 // newFilterPool starts the submitter n1, and the workers n2 and n3. dir has their state directories.
-func newFilterPool(t *testing.T, filter func(context.Context, *tasks.Attempt, io.Reader)) (c *agenttest.Cluster, dir string) {
+func newFilterPool(t *testing.T, filter func(context.Context, *execution.Attempt, io.Reader)) (c *agenttest.Cluster, dir string) {
 	dir = t.TempDir()
 	c = agenttest.New(t, 3, withSecret(t), func(i int, cfg *agent.Config) {
 		cfg.StateDir = filepath.Join(dir, fmt.Sprint(i))
@@ -91,7 +92,7 @@ func TestPipePrintsEachLineOnceAfterLostWorker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var repeated atomic.Bool
-				c, _ := newFilterPool(t, func(ctx context.Context, a *tasks.Attempt, in io.Reader) {
+				c, _ := newFilterPool(t, func(ctx context.Context, a *execution.Attempt, in io.Reader) {
 					repeated.CompareAndSwap(false, a.N > 1)
 					io.CopyN(a.Stdout, in, 1_200_000) // more than the master stores
 					select {
@@ -117,7 +118,7 @@ func TestPipePrintsEachLineOnceAfterLostWorker(t *testing.T) {
 func TestPipeWaitsForSlowBlockAndStoresNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var started atomic.Int32
-		c, dir := newFilterPool(t, func(_ context.Context, a *tasks.Attempt, _ io.Reader) {
+		c, dir := newFilterPool(t, func(_ context.Context, a *execution.Attempt, _ io.Reader) {
 			started.Add(1)
 			if a.Index > 0 {
 				return

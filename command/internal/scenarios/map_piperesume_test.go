@@ -16,12 +16,12 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const sixLines = "1\n2\n3\n4\n5\n6\n"
 
-func copyBlock(_ context.Context, a *tasks.Attempt, in io.Reader) { io.Copy(a.Stdout, in) }
+func copyBlock(_ context.Context, a *execution.Attempt, in io.Reader) { io.Copy(a.Stdout, in) }
 
 // failingPipe runs a command line that must fail.
 func failingPipe(t *testing.T, c *agenttest.Cluster, line string, stdin io.Reader) (stdout, stderr string) {
@@ -39,7 +39,7 @@ func failingPipe(t *testing.T, c *agenttest.Cluster, line string, stdin io.Reade
 func TestPipeResumeContinuesOutputOfCancelledRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var resumed atomic.Bool
-		c, dir := newFilterPool(t, func(ctx context.Context, a *tasks.Attempt, in io.Reader) {
+		c, dir := newFilterPool(t, func(ctx context.Context, a *execution.Attempt, in io.Reader) {
 			copyBlock(ctx, a, in)
 			if a.Index == 2 && !resumed.Load() {
 				select {

@@ -10,11 +10,12 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // The directories of files are named by the numbers of the inputs.
 func TestResumeKeepsEarlierFiles(t *testing.T) {
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		text := []byte(a.Task.Argv[1])
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "r", Mode: 0o644, Content: tasks.Content{Inline: text, Size: int64(len(text))}}}}
 	})
@@ -27,7 +28,7 @@ func TestResumeKeepsEarlierFiles(t *testing.T) {
 
 // The command is corrected twice, and the first run has not come to the end of the list.
 func TestResumeFailedKeepsNumbers(t *testing.T) {
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		command, input := a.Task.Argv[0], a.Task.Argv[1]
 		if strings.Contains(map[string]string{"v1": "bd", "v2": "d"}[command], input) {
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}

@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -78,7 +79,7 @@ func TestMapKeepsOrderOfManyInputs(t *testing.T) {
 func TestSlowInputDoesNotStopOthersWithKeptOrder(t *testing.T) {
 	t.Parallel()
 	others := make(chan struct{})
-	_, addr := cmdtest.NewAgent(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		switch a.Index {
 		case 0:
 			select {
@@ -130,7 +131,7 @@ func TestMapOutputFiles(t *testing.T) {
 func TestMapHaltNow(t *testing.T) {
 	t.Parallel()
 	var running, stopped atomic.Int32
-	_, addr := cmdtest.NewAgent(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		if running.Add(1) == 4 { // all slots are busy
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		}
@@ -152,7 +153,7 @@ func TestMapHaltSoon(t *testing.T) {
 	t.Parallel()
 	var running, stopped, ended atomic.Int32
 	release := make(chan struct{})
-	b, addr := cmdtest.NewAgent(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	b, addr := cmdtest.NewAgent(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		switch n := running.Add(1); {
 		case n == 4:
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
@@ -225,7 +226,7 @@ func TestMapMemoryIsBounded(t *testing.T) {
 	if raced {
 		inputs = 10_000 // ten times slower
 	}
-	_, addr := cmdtest.NewAgent(t, func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} })
+	_, addr := cmdtest.NewAgent(t, func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} })
 	var before, now runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -258,7 +259,7 @@ func TestMapMemoryIsBounded(t *testing.T) {
 
 func TestWorkerCanFindInputsInShellLine(t *testing.T) {
 	t.Parallel()
-	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		parts, err := a.Task.ShellParts()
 		fmt.Fprintln(a.Stdout, parts, err)
 		return tasks.Outcome{}

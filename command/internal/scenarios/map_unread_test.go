@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // slowLines is a standard input with a line each minute.
@@ -66,7 +66,9 @@ func wantInterrupted(t *testing.T, c *agenttest.Cluster) {
 	}
 }
 
-func echoLine(_ context.Context, a *tasks.Attempt, _ io.Reader) { io.WriteString(a.Stdout, "line\n") }
+func echoLine(_ context.Context, a *execution.Attempt, _ io.Reader) {
+	io.WriteString(a.Stdout, "line\n")
+}
 
 func TestMapThatIsInterruptedBetweenTwoInputsIsNotDone(t *testing.T) {
 	for _, line := range []string{"map echo", "map -pipe -N 1 cat"} {
@@ -113,7 +115,7 @@ func TestMapWhosePipeEndsJustBeforeTheSignalIsNotDone(t *testing.T) {
 
 func TestRetryFailsWhileEarlierRoundRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newFilterPool(t, func(context.Context, *tasks.Attempt, io.Reader) { time.Sleep(20 * time.Second) })
+		c, _ := newFilterPool(t, func(context.Context, *execution.Attempt, io.Reader) { time.Sleep(20 * time.Second) })
 		con := slowMapConsole(c, 0)
 		time.AfterFunc(70*time.Second, func() { con.SignalQueue <- os.Interrupt })
 		command.Run(&con.Env, strings.Fields("map -j 1 echo ::: 1 2 3 4 5"))
@@ -134,7 +136,7 @@ func TestRetryFailsWhileEarlierRoundRuns(t *testing.T) {
 
 func TestRetrySaysThatItsStatusLeavesOutOpenTasks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newFilterPool(t, func(ctx context.Context, _ *tasks.Attempt, _ io.Reader) {
+		c, _ := newFilterPool(t, func(ctx context.Context, _ *execution.Attempt, _ io.Reader) {
 			select {
 			case <-time.After(time.Minute):
 			case <-ctx.Done():
@@ -155,7 +157,7 @@ func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
 	for name, taskTime := range map[string]time.Duration{"nothing to retry": 0, "a cancelled task": 20 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, _ := newFilterPool(t, func(ctx context.Context, _ *tasks.Attempt, _ io.Reader) {
+				c, _ := newFilterPool(t, func(ctx context.Context, _ *execution.Attempt, _ io.Reader) {
 					select {
 					case <-time.After(taskTime):
 					case <-ctx.Done():
@@ -214,7 +216,7 @@ func (*lateLine) Read(p []byte) (int, error) {
 func TestPipeThatCannotWriteFilesIsNotDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		results := filepath.Join(t.TempDir(), "results")
-		c, _ := newFilterPool(t, func(ctx context.Context, _ *tasks.Attempt, _ io.Reader) {
+		c, _ := newFilterPool(t, func(ctx context.Context, _ *execution.Attempt, _ io.Reader) {
 			os.WriteFile(filepath.Join(ctx.Value(workDirKey{}).(string), "part"), nil, 0o644)
 
 			// A file takes the place of the directory.

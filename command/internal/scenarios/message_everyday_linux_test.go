@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // everyday is a day's commands, in order. n2 and n3 are the workers, and everydayHost plays their programs.
@@ -153,7 +154,7 @@ func runEveryday(t *testing.T, isTerminal bool) (outputs []string) {
 // everydayHost is a simulated host with a few programs.
 type everydayHost struct{ *memnet.Host }
 
-func (everydayHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (everydayHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	program, args := spec.Argv[0], spec.Argv[1:]
 
 	// Tasks end in the order of their inputs.

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestFileHintAppearsOncePerJob(t *testing.T) {
-	script := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	script := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 		switch a.Task.Argv[1] {
 		case "prints":
 			io.WriteString(a.Stdout, "result\n")

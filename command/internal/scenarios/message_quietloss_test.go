@@ -9,11 +9,12 @@ import (
 	"testing/synctest"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // lossScript loses a part of its result. The command says which.
-func lossScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func lossScript(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.Task.Kind.ReturnsValue() {
 		return tasks.Outcome{Value: []byte("{"), Encoding: tasks.JSON}
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -31,7 +33,7 @@ func messagesOf(b *apitest.Backend, line string) string {
 
 func TestNoteOnAnOutputIsPrintedOnce(t *testing.T) {
 	const note = `output "link" is a symbolic link that leads nowhere inside the work directory: left out`
-	b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	b := apitest.New(t, func(context.Context, *execution.Attempt) tasks.Outcome {
 		var packed bytes.Buffer
 		w := filetree.NewWriter(&packed)
 		w.Note(note)
@@ -48,7 +50,7 @@ func TestNoteOnAnOutputIsPrintedOnce(t *testing.T) {
 }
 
 func TestSummaryNamesTheWorkersOfAFailedSetupOnce(t *testing.T) {
-	b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	b := apitest.New(t, func(context.Context, *execution.Attempt) tasks.Outcome {
 		return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: "setup failed: damaged"}
 	})
 
@@ -59,8 +61,8 @@ func TestSummaryNamesTheWorkersOfAFailedSetupOnce(t *testing.T) {
 }
 
 func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
-	b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} })
-	add := func(name string, w tasks.Worker) {
+	b := apitest.New(t, func(context.Context, *execution.Attempt) tasks.Outcome { return tasks.Outcome{} })
+	add := func(name string, w dispatch.Worker) {
 		w.ID = strings.Repeat(name, 32)
 		w.Boot = "1"
 		w.Name = name
@@ -82,20 +84,20 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 		}
 	}
 
-	add("a", tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true})
+	add("a", dispatch.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true})
 	check("-all", "a runs tasks only in images (add -image)")
 	check("-all -except a", "")
 	check(`-where name=="w1"`, "")
 	check("", "")
 
-	add("b", tasks.Worker{TooOld: true})
-	add("c", tasks.Worker{TooOld: true})
+	add("b", dispatch.Worker{TooOld: true})
+	add("c", dispatch.Worker{TooOld: true})
 	check("-all -setup make", "a runs tasks only in images (add -image), and b, c are too old for this pool")
 }
 
 func TestEarlierStartsOmitWorkerThatCouldNotStartTheTask(t *testing.T) {
 	for fault, isCounted := range map[tasks.Fault]bool{tasks.FaultStart: false, tasks.FaultWorker: true} {
-		l := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, _ string) tasks.Outcome {
+		l := cmdtest.NewResultLab(t, func(_ context.Context, a *execution.Attempt, _ string) tasks.Outcome {
 			if a.N == 1 {
 				return tasks.Outcome{Code: tasks.Internal, Fault: fault, Text: "the disk is full"}
 			}

@@ -29,6 +29,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // submitter is the number of the agent that gets all commands. The agents n2 and n3 are the workers.
@@ -175,7 +176,7 @@ type workerHost struct {
 }
 
 // RunProgram runs the command "work JOB LABEL FILE". The label "host" stands for the name of the worker.
-func (h workerHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h workerHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	job, label, file := spec.Argv[1], spec.Argv[2], spec.Argv[3]
 	if label == "host" {
 		label = a.Node

@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // attemptScript prints "one", and in later attempts "two" as well. "differs" begins with the number of the attempt. The
 // first attempt of "fails" fails with a traceback, and that of other commands is stopped by its worker.
-func attemptScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+func attemptScript(_ context.Context, a *execution.Attempt) tasks.Outcome {
 	name := a.Task.Argv[0]
 	if name == "differs" {
 		fmt.Fprintln(a.Stdout, a.N)

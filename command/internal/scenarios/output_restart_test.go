@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 )
 
 // restarted serves the events of a run of two tasks. The agent ends in the middle of the first answer, and
@@ -20,7 +21,7 @@ import (
 func restarted(t *testing.T, before, after []api.StreamEvent) (addr, id string) {
 	t.Helper()
 	run := tasks.ID{1, 2, 3}
-	ids := []tasks.ID{run.Follow(), run.Follow().Follow()}
+	ids := []tasks.ID{taskid.Follow(run), taskid.Follow(taskid.Follow(run))}
 	var requests atomic.Int32
 	return cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasSuffix(r.URL.Path, "/events") {

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -43,7 +44,7 @@ type writingHost struct {
 	started chan *writer
 }
 
-func (h writingHost) RunProgram(ctx context.Context, a *tasks.Attempt, _ *process.Spec) tasks.Outcome {
+func (h writingHost) RunProgram(ctx context.Context, a *execution.Attempt, _ *process.Spec) tasks.Outcome {
 	w := &writer{node: h.node, texts: make(chan string, 10)}
 	h.started <- w
 

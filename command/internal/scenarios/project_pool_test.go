@@ -29,6 +29,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -69,7 +70,7 @@ type editingHost struct {
 	pool *projectPool
 }
 
-func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h editingHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	h.pool.lastTask.Store(a.Task)
 
 	var steps []string

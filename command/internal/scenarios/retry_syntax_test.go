@@ -13,13 +13,13 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // argumentsAndFiles describes what a program sees.
-func argumentsAndFiles(_ context.Context, _ *tasks.Attempt, spec *process.Spec) string {
+func argumentsAndFiles(_ context.Context, _ *execution.Attempt, spec *process.Spec) string {
 	seen := fmt.Sprintf("%q", spec.Argv)
 
 	dir := os.DirFS(spec.Dir)

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -29,7 +30,7 @@ import (
 // command "fail-on" fails if an argument is its worker, or equals its last argument. "slow" takes a minute, and "saves" takes
 // three seconds to stop.
 func retryScript(store func(hash string) io.Reader) apitest.Run {
-	return func(ctx context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+	return func(ctx context.Context, a *execution.Attempt) (o tasks.Outcome) {
 		argv := a.Task.Argv
 		text := strings.Join(slices.Concat([]string{a.Node}, argv[1:], inputTexts(a.Task, store)), " ") + "\n"
 		io.WriteString(a.Stdout, text)

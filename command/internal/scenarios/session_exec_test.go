@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // execHost is a trainingHost with three more programs. "pwd" prints its directory.
@@ -29,7 +30,7 @@ type execHost struct {
 	stopped chan tasks.StopReason
 }
 
-func (h execHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h execHost) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	switch spec.Argv[0] {
 	case "copy":
 		io.Copy(spec.Stdout, spec.Stdin)

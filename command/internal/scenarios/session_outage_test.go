@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -110,7 +111,7 @@ type shellHost struct {
 	ended chan struct{}
 }
 
-func (h shellHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h shellHost) RunProgram(ctx context.Context, _ *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	if spec.Stdin != nil {
 		go io.Copy(io.Discard, spec.Stdin)
 	}

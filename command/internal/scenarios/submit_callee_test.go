@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // newCalleeLab returns an agent whose workers describe each call. The function "broken" fails until its file says "fixed".
 func newCalleeLab(t *testing.T) *cmdtest.ResultLab {
 	l := &cmdtest.ResultLab{T: t}
-	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		task := a.Task
 		if task.Callee == nil {
 			return cmdtest.Script(ctx, a)

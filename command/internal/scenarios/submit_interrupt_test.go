@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -34,7 +35,7 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			reached := make(chan struct{}, 10)
-			b := apitest.New(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+			b := apitest.New(t, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 				a.Stdout.Write([]byte("running\n"))
 				reached <- struct{}{}
 				<-ctx.Done()

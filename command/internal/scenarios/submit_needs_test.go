@@ -9,16 +9,18 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestLackOfMemoryIsReported(t *testing.T) {
 	t.Parallel()
-	const text = tasks.OutOfMemoryText + "its limit is 1GB"
+	const text = phrase.OutOfMemoryText + "its limit is 1GB"
 	for name, out := range map[string]tasks.Outcome{
 		"the program": {Code: tasks.Signalled, Signal: "SIGKILL", Text: text},
 		"its child":   {Code: tasks.Exit, Exit: 137, Text: text},
 	} {
-		b, addr := cmdtest.NewAgent(t, func(context.Context, *tasks.Attempt) tasks.Outcome { return out })
+		b, addr := cmdtest.NewAgent(t, func(context.Context, *execution.Attempt) tasks.Outcome { return out })
 		says := func(command string, args ...string) {
 			c := cmdtest.NewConsole("")
 			cmdtest.Run(&c.Env, append([]string{command, "-addr", addr}, args...))

@@ -9,10 +9,11 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestTaskFileBringsBackItsOutputs(t *testing.T) {
-	l := cmdtest.NewResultLab(t, func(_ context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
+	l := cmdtest.NewResultLab(t, func(_ context.Context, a *execution.Attempt, dir string) tasks.Outcome {
 		cmdtest.MakeFiles(a, dir)
 		return tasks.Outcome{}
 	})

@@ -19,6 +19,8 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestSubmit(t *testing.T) {
@@ -123,8 +125,8 @@ func TestSubmitDetached(t *testing.T) {
 
 // sleeper returns a runner of tasks that report their start and wait until they are stopped, or with
 // stubborn until they are killed.
-func sleeper(started chan<- struct{}, stubborn bool, reasons chan<- error) func(context.Context, *tasks.Attempt) tasks.Outcome {
-	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func sleeper(started chan<- struct{}, stubborn bool, reasons chan<- error) func(context.Context, *execution.Attempt) tasks.Outcome {
+	return func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		io.WriteString(a.Stdout, "up\n")
 		started <- struct{}{}
 		<-ctx.Done()
@@ -216,7 +218,7 @@ func TestSubmitStdoutWriteError(t *testing.T) {
 func TestKilledProcessesAreNamedOnceInRun(t *testing.T) {
 	t.Parallel()
 	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
-	killed := tasks.KilledText + "sleep"
+	killed := phrase.KilledText + "sleep"
 	for _, c := range []struct {
 		name  string
 		args  []string

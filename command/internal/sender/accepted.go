@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -96,8 +97,8 @@ func (s *Sender) WarnOfNamesakes(ctx context.Context, job *api.OptionsSpec, run 
 
 	if len(others) > 0 {
 		e.Warn("%s named %q, and will keep running alongside the new one; hint: stop %s with: scagent cancel %s",
-			tasks.Plural(len(others), "an earlier schedule is also", "earlier schedules are also"), printable.Text(job.Name),
-			tasks.Plural(len(others), "it", "them"), strings.Join(others, " "))
+			phrase.Plural(len(others), "an earlier schedule is also", "earlier schedules are also"), printable.Text(job.Name),
+			phrase.Plural(len(others), "it", "them"), strings.Join(others, " "))
 	}
 }
 

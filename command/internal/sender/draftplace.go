@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/ownership"
 )
 
-// DraftPlace identifies the user, host and directory for which the file paths in a tasks.Draft are
+// DraftPlace identifies the user, host and directory for which the file paths in a unsent.Draft are
 // valid.
 type DraftPlace struct{ user, host, dir string }
 
@@ -30,7 +30,7 @@ func CurrentPlace() DraftPlace {
 	return DraftPlace{user: name, host: host, dir: dir}
 }
 
-// String returns the text for tasks.Draft.Place.
+// String returns the text for unsent.Draft.Place.
 func (p DraftPlace) String() string { return fmt.Sprintf("%s on %s in %q", p.user, p.host, p.dir) }
 
 // Matches reports whether text, a result of String, has the same user and directory as p. It

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/command/internal/submit/internal/offer"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Options are the parsed arguments of submit.
@@ -129,7 +129,7 @@ func (o *Options) checkKind() error {
 	case err != nil:
 		return err
 	case (kind == "-shell" || kind == "-task") && len(o.Operands) > 0:
-		return fmt.Errorf("unexpected argument %q after %s", tasks.Shorten(o.Operands[0], 80), kind)
+		return fmt.Errorf("unexpected argument %q after %s", phrase.Shorten(o.Operands[0], 80), kind)
 	}
 
 	if err := o.CheckGit(); err != nil {
@@ -142,7 +142,7 @@ func (o *Options) checkKind() error {
 	if o.CallsFunction() {
 		for i, a := range o.Operands {
 			if !json.Valid([]byte(a)) {
-				return fmt.Errorf(`argument %d (%q) isn't valid JSON; hint: to pass a string, quote it twice, as in '"text"'`, i+1, tasks.Shorten(a, 80))
+				return fmt.Errorf(`argument %d (%q) isn't valid JSON; hint: to pass a string, quote it twice, as in '"text"'`, i+1, phrase.Shorten(a, 80))
 			}
 		}
 	}

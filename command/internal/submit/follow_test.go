@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestOutputIsExactWithRetry(t *testing.T) {
@@ -24,7 +25,7 @@ func TestProgressIsOneLineOnATerminal(t *testing.T) {
 	const erase, line, other = "\r\x1b[K", "scagent: sending an input: ", "scagent: waiting: other\n"
 	sending := func(detail string) *api.StreamEvent {
 		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: detail}
-		return &api.StreamEvent{Type: api.StreamNotice, Text: tasks.ProgressText + detail, Progress: progress}
+		return &api.StreamEvent{Type: api.StreamNotice, Text: phrase.ProgressText + detail, Progress: progress}
 	}
 	notices := []*api.StreamEvent{sending("1"), sending("2"), {Type: api.StreamNotice, Text: "waiting: other"}, sending("3"), sending("")}
 

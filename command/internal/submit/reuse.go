@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/sender"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/reuse"
 )
 
@@ -14,7 +15,7 @@ import (
 // have to run. In a dry run, it prints the task instead, unless it would be reused.
 func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.SubmitRequest) error {
 	t := &s.Builder.Task
-	why := o.reuser.WhyRun(t, t.CollectedOutputs())
+	why := o.reuser.WhyRun(t, outputs.Collected(t))
 
 	described := *t
 	c, err := o.reuser.Describe(s.Builder, &taskbuild.Item{Task: &described}, nil)

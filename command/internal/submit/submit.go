@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -184,7 +185,7 @@ func noteFewerWorkers(e *cmdutil.Env, target tasks.Target, job *api.Submitted) {
 	isWaiting := job.Unmatched != "" || job.Duplicate
 	if used := len(job.Tasks); used > 0 && used < target.N && !isWaiting {
 		e.Note("running on %d %s instead of %d, because no more are available; hint: to fail instead, add -expect %[3]d",
-			used, tasks.Plural(used, "worker", "workers"), target.N)
+			used, phrase.Plural(used, "worker", "workers"), target.N)
 	}
 }
 

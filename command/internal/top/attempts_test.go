@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -24,7 +25,7 @@ func TestOutputKeepsOnlyEarlierAttemptsThatFailed(t *testing.T) {
 		{"moved", tasks.Outcome{Code: tasks.Cancelled, Fault: tasks.FaultStopped}, 1},
 		{"failed", tasks.Outcome{Code: tasks.Exit, Exit: 1}, 2},
 	} {
-		run := func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		run := func(_ context.Context, a *execution.Attempt) tasks.Outcome {
 			fmt.Fprintln(a.Stdout, "epoch")
 			time.Sleep(time.Second)
 			if a.N == 1 {

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxDigits is the most digits that a numberPrompt accepts, so that the number fits in 32 bits.
@@ -60,7 +61,7 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 
 	text := render.JoinNonEmpty(", ", parts...)
 	if job.Held && job.Running > 0 || job.Running > allowed {
-		text += fmt.Sprintf(" (%d running %s)", job.Running, tasks.Plural(job.Running, "task continues", "tasks continue"))
+		text += fmt.Sprintf(" (%d running %s)", job.Running, phrase.Plural(job.Running, "task continues", "tasks continue"))
 	}
 	return text
 }

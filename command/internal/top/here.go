@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Above the panes, top lists the tasks of all users that are running on the agent's host. The agent
@@ -62,7 +62,7 @@ func (m *model) drawHere(g *canvas, now time.Time, y int) int {
 	columns := []column{{"OWNER", g.width / 4, false}, {"TIME", 6, true}, {"CPU", 6, true}, {"MEMORY", 8, true}, {"NAME", 0, false}}
 	fitColumns(columns, rows)
 
-	title := fmt.Sprintf("%d %s on this host", len(m.here), tasks.Plural(len(m.here), "task", "tasks"))
+	title := fmt.Sprintf("%d %s on this host", len(m.here), phrase.Plural(len(m.here), "task", "tasks"))
 	if len(shown) < len(m.here) {
 		title = fmt.Sprintf("%d of %s", len(shown), title)
 	}

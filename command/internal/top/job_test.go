@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -57,7 +58,7 @@ func watchJob(t *testing.T, n int) *watchedJob {
 	return j
 }
 
-func (j *watchedJob) runTask(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (j *watchedJob) runTask(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	switch mode := j.bad.Load(); {
 	case a.Task.Argv[0] != "bad" || mode == badSucceeds:
 		return tasks.Outcome{}

@@ -9,6 +9,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // keyOf returns the character that a key types, or tcell's name for a special key. It returns ""
@@ -199,7 +200,7 @@ func (m *model) askRetry() {
 	switch {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {
-			text := fmt.Sprintf("Retry %d %s of %s (%s)?", n, tasks.Plural(n, "task", "tasks"), "job "+r.ShownID().Short(), r.label())
+			text := fmt.Sprintf("Retry %d %s of %s (%s)?", n, phrase.Plural(n, "task", "tasks"), "job "+r.ShownID().Short(), r.label())
 			m.ask = &wish{text: text, id: r.Run, what: "job " + r.ShownID().Short(), again: true}
 			return
 		}
@@ -220,7 +221,7 @@ func (m *model) askCancelRun(r *run) {
 		return
 	}
 
-	text := fmt.Sprintf("Cancel %d %s of %s (%s): %d running, %d queued", open, tasks.Plural(open, "task", "tasks"), what, r.label(), r.Running, r.Queued)
+	text := fmt.Sprintf("Cancel %d %s of %s (%s): %d running, %d queued", open, phrase.Plural(open, "task", "tasks"), what, r.label(), r.Running, r.Queued)
 	if r.Growing {
 		text += ", and any not yet submitted"
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -163,7 +164,7 @@ func (t *tail) write(stderr bool, data []byte) {
 			p.text = p.text[lastReturn(p.text):]
 		}
 		for len(p.text) > maxLineBytes {
-			n := len(tasks.Cut(string(p.text[:maxLineBytes+1]), maxLineBytes))
+			n := len(phrase.Cut(string(p.text[:maxLineBytes+1]), maxLineBytes))
 			t.appendLine(p.line(n))
 			p.text = p.text[n:]
 		}

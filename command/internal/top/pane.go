@@ -8,7 +8,7 @@ import (
 
 	"github.com/gdamore/tcell/v3"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // pane is a part of the screen that can have the focus.
@@ -209,7 +209,7 @@ func (m *model) title(p pane) string {
 		more = "+"
 	}
 
-	title := fmt.Sprintf("%d%s", len(l.rows), tasks.Plural(len(l.rows), " "+rowWords[p], more+" "+rowWords[p]+"s"))
+	title := fmt.Sprintf("%d%s", len(l.rows), phrase.Plural(len(l.rows), " "+rowWords[p], more+" "+rowWords[p]+"s"))
 	if len(l.rows) > l.visible && l.visible > 0 {
 		title = fmt.Sprintf("%d of %s", l.at+1, title)
 	}

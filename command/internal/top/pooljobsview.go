@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // poolJob is a row of the view of the pool's jobs.
@@ -86,7 +86,7 @@ func (p *poolJobs) summary() string {
 	if n == 0 && len(p.warnings) > 0 {
 		return "no unfinished jobs found"
 	}
-	text := fmt.Sprintf("%d unfinished %s at %s", n, tasks.Plural(n, "job", "jobs"), p.answeredAt.Format(time.TimeOnly))
+	text := fmt.Sprintf("%d unfinished %s at %s", n, phrase.Plural(n, "job", "jobs"), p.answeredAt.Format(time.TimeOnly))
 	return text + render.Prefixed(": ", p.holders)
 }
 

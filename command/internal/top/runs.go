@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // run is a row in the jobs pane. The API calls a job a run.
@@ -158,7 +159,7 @@ func (r *run) cells(now time.Time) []string {
 func (r *run) detail(now time.Time) string {
 	text := fmt.Sprintf("job %s: %s", r.ShownID().Short(), r.counts())
 	if n := len(retriesOf(r.RunSummary)); n > 0 {
-		text += fmt.Sprintf(", %d %s", n, tasks.Plural(n, "retry", "retries"))
+		text += fmt.Sprintf(", %d %s", n, phrase.Plural(n, "retry", "retries"))
 	}
 	text += render.Prefixed(", ", r.settings())
 	hasSteadyRate := !r.Growing && r.rate > 0 && r.ended() >= leastEnded

@@ -13,7 +13,7 @@ import (
 	"github.com/gdamore/tcell/v3/color"
 
 	"github.com/scagent/scagent/command/internal/cmdmsg"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -82,7 +82,7 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 			text += " (o: by owner)"
 		}
 		if without > 0 {
-			text += fmt.Sprintf(", %d %s no work", without, tasks.Plural(without, "worker gets", "workers get"))
+			text += fmt.Sprintf(", %d %s no work", without, phrase.Plural(without, "worker gets", "workers get"))
 		}
 	}
 

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Config configures Watch.
@@ -207,7 +208,7 @@ func (k wish) fulfil(ctx context.Context, c *client.Client) string {
 	case stopped == 0:
 		return "nothing to cancel: " + k.what + " had already finished"
 	}
-	return fmt.Sprintf("%s: cancelled %d %s", k.what, stopped, tasks.Plural(stopped, "task", "tasks"))
+	return fmt.Sprintf("%s: cancelled %d %s", k.what, stopped, phrase.Plural(stopped, "task", "tasks"))
 }
 
 // start runs f in a goroutine, and then has the main loop call the function that f returns. If f

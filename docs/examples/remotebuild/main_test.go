@@ -17,13 +17,14 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // host runs programs without processes, which would stop the clock of the test.
 type host struct{ *memnet.Host }
 
 // RunProgram copies src to lib in the setup, and lib/pages to dist in the build.
-func (host) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (host) RunProgram(ctx context.Context, _ *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	from, to := "src", "lib"
 	if spec.Argv[0] == "build" {
 		from, to = "lib/pages", "dist"

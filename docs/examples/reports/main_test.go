@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 )
 
 // shop is a service with a database in memory.
@@ -112,7 +113,7 @@ func TestBadRequestsGetTheirStatus(t *testing.T) {
 		s.want(t, "GET", s.ask(t, "eve"), http.StatusNotFound, "no sales")
 		s.want(t, "GET", "/reports/nonsense", http.StatusNotFound, "")
 		id, _ := tasks.ParseID(strings.TrimPrefix(s.ask(t, "ann"), "/reports/"))
-		s.want(t, "GET", "/reports/"+id.Plus(1000).String(), http.StatusNotFound, "")
+		s.want(t, "GET", "/reports/"+taskid.Plus(id, 1000).String(), http.StatusNotFound, "")
 		s.want(t, "POST", "/reports?customer=ann&day=2100-01-01", http.StatusBadRequest, "past date")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A call made with the Python package returns its value as an "answer": a JSON list of a time, a
@@ -36,7 +37,7 @@ func FailIfRaised(o *tasks.Outcome) {
 
 	summary, _ := answer[len(answer)-1].(string)
 	o.Code = tasks.Failed
-	o.Text = tasks.Line(summary)
+	o.Text = phrase.Line(summary)
 	o.Cause = &tasks.Cause{Code: CauseRaised}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // The cause codes of a call that failed with an exception. The call's value describes the
@@ -36,7 +37,7 @@ func SetOptions(t *tasks.Task, o *Options) {
 
 // SetFunction records the name of the function that t ultimately runs, for display. Call Ask first.
 func SetFunction(t *tasks.Task, name string) {
-	t.InputText = tasks.Line(name)
+	t.InputText = phrase.Line(name)
 	t.Notes[taskmeta.Function] = t.InputText
 }
 

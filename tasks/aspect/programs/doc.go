@@ -3,7 +3,7 @@
 // A shell starts even if a program in its command is missing, and a pipe hides that failure. So the
 // submitter finds the programs in the command and in the #! lines of its scripts ([Needed]), and
 // records the ones that it has itself ([Expect]). A worker that lacks one of them declines the task
-// if the master allows that (tasks.Attempt.MayDecline). Otherwise it runs the command, and reports
+// if the master allows that (execution.Attempt.MayDecline). Otherwise it runs the command, and reports
 // the program in tasks.Cause.MissingProgram. A task with streamed standard input is never declined,
 // because part of the stream would be lost.
 //

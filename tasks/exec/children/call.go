@@ -10,6 +10,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // MaxTextBytes is the maximum length of Outcome.Text for a call.
@@ -21,8 +23,8 @@ const watchDelay = 5 * time.Millisecond
 
 // Call describes one call that a child process makes on behalf of an attempt.
 type Call struct {
-	Attempt *tasks.Attempt // receives the call's standard error
-	Stdout  io.Writer      // receives one Write per Write in the child; nil discards the output
+	Attempt *execution.Attempt // receives the call's standard error
+	Stdout  io.Writer          // receives one Write per Write in the child; nil discards the output
 	Input   []byte
 	Grace   time.Duration // how long the child may take to answer after it is asked to stop
 }
@@ -73,13 +75,13 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 
 // violated returns the outcome of a call whose process has sent an invalid frame.
 func (g *Program) violated(err error) tasks.Outcome {
-	return tasks.Outcome{Code: tasks.Panic, Text: tasks.OneLine("panic: "+g.Name+" answered with "+err.Error(), MaxTextBytes)}
+	return tasks.Outcome{Code: tasks.Panic, Text: phrase.OneLine("panic: "+g.Name+" answered with "+err.Error(), MaxTextBytes)}
 }
 
 func (r *Result) outcome() tasks.Outcome {
 	out := tasks.Outcome{
 		Code:     r.Code,
-		Text:     tasks.Clean(tasks.Cut(r.Text, MaxTextBytes)),
+		Text:     phrase.Clean(phrase.Cut(r.Text, MaxTextBytes)),
 		Value:    r.Value,
 		Encoding: r.Encoding,
 	}

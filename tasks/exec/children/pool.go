@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // MaxIdle is how long a process waits for its next call. Only tests change it.
@@ -31,7 +32,7 @@ type Program struct {
 
 	// Output, if not nil, returns the writer that receives what a new process prints. Its argument
 	// is the attempt that caused the process to start.
-	Output func(*tasks.Attempt) io.Writer
+	Output func(*execution.Attempt) io.Writer
 	// Check returns an error for a result that a process must not send.
 	Check func(*Result) error
 	// Crashed returns the outcome of a call whose process has ended by itself, or was not ready in time.
@@ -76,7 +77,7 @@ func (p *Pool) Close() {
 }
 
 // get returns a process for one call: an idle one, or else a new one. The caller returns it with put.
-func (p *Pool) get(g *Program, a *tasks.Attempt) (c *proc, err error) {
+func (p *Pool) get(g *Program, a *execution.Attempt) (c *proc, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 

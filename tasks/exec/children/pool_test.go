@@ -19,6 +19,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // The tests of packages js/child and shipped cover crashes, kills, slow readers and the end of the agent.
@@ -79,7 +81,7 @@ func (f onWrite) Write(b []byte) (int, error) {
 }
 
 func (f *fixture) call(ctx context.Context, input string, begun onWrite) tasks.Outcome {
-	return f.Call(ctx, &f.Program, &Call{Attempt: &tasks.Attempt{}, Stdout: begun, Input: []byte(input), Grace: time.Hour})
+	return f.Call(ctx, &f.Program, &Call{Attempt: &execution.Attempt{}, Stdout: begun, Input: []byte(input), Grace: time.Hour})
 }
 
 // pid returns the id of the process that gets a call which takes the duration.
@@ -169,7 +171,7 @@ func TestProcessThatIsNotReadyInTimeIsKilled(t *testing.T) {
 // await reads frames as the answers to a call.
 func await(frames []byte) (*Result, error) {
 	c := &proc{program: &Program{MaxFrameBytes: 100, Check: func(*Result) error { return nil }}, answers: bufio.NewReader(bytes.NewReader(frames))}
-	return c.await(&Call{Attempt: &tasks.Attempt{}})
+	return c.await(&Call{Attempt: &execution.Attempt{}})
 }
 
 // failure is output, and a result with a text of two lines.
@@ -214,7 +216,7 @@ func FuzzAnswer(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := await(b); err == nil {
-			if o := r.outcome(); o.Text != tasks.Clean(o.Text) || len(o.Value) > len(b) {
+			if o := r.outcome(); o.Text != phrase.Clean(o.Text) || len(o.Value) > len(b) {
 				t.Fatalf("outcome = %+v", o)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // maxOutputBytes is how much of what a process prints during a call is kept for the case that it crashes.
@@ -42,7 +42,7 @@ type proc struct {
 }
 
 // startLocked starts a process, and does not wait for it.
-func (p *Pool) startLocked(g *Program, a *tasks.Attempt) (*proc, error) {
+func (p *Pool) startLocked(g *Program, a *execution.Attempt) (*proc, error) {
 	theirIn, in, errIn := os.Pipe()
 	out, theirOut, errOut := os.Pipe()
 	if err := errors.Join(errIn, errOut, p.ctx.Err()); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // Warm is an interpreter process that stays running between calls. Its standard output and error go
@@ -108,7 +109,7 @@ type framePipes struct {
 
 // Call runs one call in the interpreter. It returns once the process has answered or exited, and
 // all of the call's output has been written.
-func (w *Warm) Call(ctx context.Context, a *tasks.Attempt, input []byte) tasks.Outcome {
+func (w *Warm) Call(ctx context.Context, a *execution.Attempt, input []byte) tasks.Outcome {
 	before := w.usage
 	w.stdout.attach(a.Stdout)
 	w.stderr.attach(a.Stderr)

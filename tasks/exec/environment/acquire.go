@@ -7,12 +7,12 @@ import (
 	"maps"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 // acquire returns a ready entry for an attempt, and builds it if necessary. The caller releases it.
-func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entry, error) {
+func (c *Cache) acquire(ctx context.Context, a *execution.Attempt, r *recipe) (*entry, error) {
 	key, err := c.key(ctx, r)
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 }
 
 // setupTimeout returns the time limit for an attempt's setup, or 0 if there is no limit.
-func setupTimeout(a *tasks.Attempt) time.Duration { return cmp.Or(a.SetupTimeout, a.Timeout) }
+func setupTimeout(a *execution.Attempt) time.Duration { return cmp.Or(a.SetupTimeout, a.Timeout) }
 
 // maySucceedAfter reports whether r should try its own build after another attempt's build has
 // failed with err. starterLeft is true if the attempt that started that build has gone.
@@ -56,7 +56,7 @@ func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
 
 // explain converts an error from acquiring an entry into the error that the attempt reports. If the
 // build failed, the first attempt to get here also receives the build's output.
-func explain(a *tasks.Attempt, err error) error {
+func explain(a *execution.Attempt, err error) error {
 	var failed *buildError
 	switch {
 	case errors.As(err, &failed):

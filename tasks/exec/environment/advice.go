@@ -2,6 +2,7 @@ package environment
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -26,7 +27,7 @@ func (img *image) adviceFor(exit int, output []byte) string {
 	case needsRoot.Match(output):
 		return "hint: put system packages in the image, because a setup doesn't run as root"
 	case exit == exitNotFound && lacksProgram.Match(output):
-		return "note: the image " + tasks.Shorten(img.name, 60) + " doesn't include that program"
+		return "note: the image " + phrase.Shorten(img.name, 60) + " doesn't include that program"
 	}
 	return ""
 }
@@ -43,5 +44,5 @@ func withAdvice(line, advice string) string {
 	}
 
 	const separator, ellipsis = "; ", "…"
-	return tasks.Shorten(line, tasks.MaxLineBytes-len(ellipsis+separator+advice)) + separator + advice
+	return phrase.Shorten(line, tasks.MaxLineBytes-len(ellipsis+separator+advice)) + separator + advice
 }

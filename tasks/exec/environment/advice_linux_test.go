@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestFailuresInAnImagePointToTheImage(t *testing.T) {
@@ -44,8 +45,8 @@ func TestFailuresInAnImagePointToTheImage(t *testing.T) {
 		{withShell, "echo no such package; exit 1", "", "exit 1: no such package"},
 		{withShell, "npm ci", "", "not found; note: the image app doesn't include that program"},
 		{withShell, "./unsent", "", "not found"},
-		{withShell, "true", "tool", `tool: no such program in the image app; note: the PATH is "/bin"; hint: ` + tasks.EntrypointAdvice},
-		{withShell, "true", "./unsent", "./unsent: no such program; hint: " + tasks.EntrypointAdvice},
+		{withShell, "true", "tool", `tool: no such program in the image app; note: the PATH is "/bin"; hint: ` + phrase.EntrypointAdvice},
+		{withShell, "true", "./unsent", "./unsent: no such program; hint: " + phrase.EntrypointAdvice},
 		{empty, "true", "", "/bin/sh: no such program in the image app; hint: -shell and -setup need this shell, so use an image that includes it"},
 	} {
 		layers := []tasks.Content{{Blob: fmt.Sprintf("%x", sha256.Sum256(c.layer)), Size: int64(len(c.layer))}}
@@ -64,7 +65,7 @@ func TestFailuresInAnImagePointToTheImage(t *testing.T) {
 			}
 			return tasks.Outcome{}
 		})
-		if got := tasks.Line(out.Text); !strings.HasSuffix(got, c.ending) {
+		if got := phrase.Line(out.Text); !strings.HasSuffix(got, c.ending) {
 			t.Errorf("the setup %.40q with %q fails with %q, want the ending %q", c.setup, c.line, got, c.ending)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/internal/notfound"
@@ -26,7 +27,7 @@ const stepSetup = "is setting up"
 type build struct {
 	entry   layout
 	recipe  *recipe
-	attempt tasks.Attempt // a copy of the recipe's attempt, with its output sent to streams
+	attempt execution.Attempt // a copy of the recipe's attempt, with its output sent to streams
 	output  tail
 	streams *mask.Writer // writes to output and to the setupLog
 }
@@ -183,7 +184,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 
 // runStep prepares the work directory that view describes and calls do in it. It returns do's
 // error, or an outcomeError if workdir.RunIn itself fails.
-func runStep(ctx context.Context, work *workdir.Config, a *tasks.Attempt, view workdir.View, do func(*workdir.Dir, *process.Spec) error) error {
+func runStep(ctx context.Context, work *workdir.Config, a *execution.Attempt, view workdir.View, do func(*workdir.Dir, *process.Spec) error) error {
 	var err error
 	out := workdir.RunIn(ctx, work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		err = do(d, s)

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -38,7 +39,7 @@ type Config struct {
 	Mounts MountRules
 	// RunProgram replaces process.Run for setups on a test network. If it is nil, setups run as
 	// real processes.
-	RunProgram func(context.Context, *tasks.Attempt, *process.Spec) tasks.Outcome
+	RunProgram func(context.Context, *execution.Attempt, *process.Spec) tasks.Outcome
 
 	Logger *slog.Logger // may be nil
 }

@@ -16,13 +16,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 func TestKeyCoversWhatTheSetupSees(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		attempt := func(line, lock, source, mode, item string) *tasks.Attempt {
+		attempt := func(line, lock, source, mode, item string) *execution.Attempt {
 			a := r.attempt(line)
 			a.Task.Setup.Apart = true
 			a.Task.Setup.Inputs = []tasks.Input{input("lock", lock)}
@@ -45,7 +46,7 @@ func TestTreeIsReadOnceAndItsTimesDoNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		opened := 0
-		attempt := func(packed []byte) *tasks.Attempt {
+		attempt := func(packed []byte) *execution.Attempt {
 			a := r.attempt("make")
 			a.Task.Tree = &tasks.Content{Blob: fmt.Sprintf("%x", sha256.Sum256(packed)), Size: int64(len(packed))}
 			a.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) {
@@ -199,7 +200,7 @@ func TestSetupThatComplainsOfSpaceRunsAgainWithRoom(t *testing.T) {
 		b := budget.New(budget.Config{Bytes: 1 << 30})
 		r := newRig(t, withBudget(b), func(cfg *environment.Config) {
 			setUp := cfg.RunProgram
-			cfg.RunProgram = func(ctx context.Context, a *tasks.Attempt, s *process.Spec) tasks.Outcome {
+			cfg.RunProgram = func(ctx context.Context, a *execution.Attempt, s *process.Spec) tasks.Outcome {
 				if b.UnusedBytes() == 0 {
 					return setUp(ctx, a, s)
 				}
@@ -232,7 +233,7 @@ func TestSourceFillsTheDirectoryOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		fills := 0
-		source := environment.Source{Key: "commit", Sub: "repo", Fill: func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
+		source := environment.Source{Key: "commit", Sub: "repo", Fill: func(_ context.Context, _ *execution.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 			fills++
 			os.Mkdir(filepath.Join(d.Path(), "repo"), 0o755)
 			return nil, os.WriteFile(filepath.Join(d.Path(), "repo", "cloned"), []byte("1"), 0o644)

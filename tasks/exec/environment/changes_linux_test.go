@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -209,7 +210,7 @@ func setupFindsChange(t *testing.T, dir string, use fileUse) bool {
 	r := newRig(t, func(cfg *environment.Config) {
 		cfg.Root = dir + "/env"
 		cfg.Work.Root = dir + "/work"
-		cfg.RunProgram = func(_ context.Context, _ *tasks.Attempt, s *process.Spec) tasks.Outcome {
+		cfg.RunProgram = func(_ context.Context, _ *execution.Attempt, s *process.Spec) tasks.Outcome {
 			use(t, s.Dir+"/data")
 			return tasks.Outcome{}
 		}

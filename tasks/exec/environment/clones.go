@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // Clone describes a git repository or submodule as Source.Fill created it. The setup can't change
@@ -57,7 +57,7 @@ func (l layout) readClones() (clones []Clone) {
 
 // acquireUpdate returns an entry to use as an extra layer that brings the source's files in e up to
 // date. It returns nil if they are already current. The caller must release the entry.
-func (c *Cache) acquireUpdate(ctx context.Context, a *tasks.Attempt, r recipe, source Source, e *entry) (*entry, error) {
+func (c *Cache) acquireUpdate(ctx context.Context, a *execution.Attempt, r recipe, source Source, e *entry) (*entry, error) {
 	if source.Update == nil {
 		return nil, nil
 	}

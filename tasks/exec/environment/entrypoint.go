@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // loginOf returns the value for sandbox.Image.Login: the user in the image whose home directory the
@@ -37,7 +38,7 @@ func usesCmd(t *tasks.Task) bool {
 // checkCommand returns an error if neither a task nor its image has a command.
 func checkCommand(t *tasks.Task, v *tasks.ImageVariant) error {
 	if usesCmd(t) && len(entrypointOf(v)) == 0 && len(v.Cmd) == 0 {
-		return process.BadInput("the image %s has no ENTRYPOINT or CMD; hint: add a command to run", tasks.Shorten(t.Image.Name, 100))
+		return process.BadInput("the image %s has no ENTRYPOINT or CMD; hint: add a command to run", phrase.Shorten(t.Image.Name, 100))
 	}
 	return nil
 }
@@ -77,7 +78,7 @@ func advisingEntrypoint(t *tasks.Task, do func(*workdir.Dir, *process.Spec) task
 
 		cause.WithoutEntrypoint = true
 		out.Cause = &cause
-		out.Text = withAdvice(out.Text, "hint: "+tasks.EntrypointAdvice)
+		out.Text = withAdvice(out.Text, "hint: "+phrase.EntrypointAdvice)
 		return out
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/tasks/runner/file"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // appLayer returns a layer with accounts and an entry script.
@@ -109,7 +110,7 @@ func TestEntrypointRunsAnImageAsItWasBuilt(t *testing.T) {
 		{"output elsewhere", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: ">out", Outputs: []string{"out"}, PackOutputs: true},
 			`output "out" was not made; hint: write outputs to /task, because the program ran in the image's WORKDIR`},
 		{"not found", tasks.ImageVariant{}, tasks.Task{Entrypoint: true, Shell: "tool"}, "exit status 127"},
-		{"without the option", app, tasks.Task{Shell: "echo $PWD $HOME; tool"}, "/task /task\nexit status 127; hint: " + tasks.EntrypointAdvice},
+		{"without the option", app, tasks.Task{Shell: "echo $PWD $HOME; tool"}, "/task /task\nexit status 127; hint: " + phrase.EntrypointAdvice},
 	})
 }
 

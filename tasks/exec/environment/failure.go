@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // failure is the error of a setup that has failed.
@@ -80,7 +82,7 @@ type buildError struct {
 func (e *buildError) Unwrap() error { return e.error }
 
 // showOutput writes the build's output to a's standard error. Only the first call does so.
-func (e *buildError) showOutput(a *tasks.Attempt) {
+func (e *buildError) showOutput(a *execution.Attempt) {
 	if wasShown := e.shown.Swap(true); !wasShown && a.Stderr != nil {
 		a.Stderr.Write(e.output) // the worker's writer never fails
 	}
@@ -115,7 +117,7 @@ func (t *tail) bytes() []byte {
 // lastLine returns the last line that is not blank.
 func (t *tail) lastLine() string {
 	text := bytes.TrimSpace(t.bytes())
-	return tasks.Line(string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
+	return phrase.Line(string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
 }
 
 // namesFullDisk reports whether the output contains a "disk full" message. Checking the disk isn't

@@ -3,11 +3,11 @@ package environment
 import (
 	"testing"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/taskfields"
 )
 
 func TestTaskOfSetupHasItsFields(t *testing.T) {
-	_, r := split(&tasks.Attempt{Task: taskfields.Full()}, Source{})
+	_, r := split(&execution.Attempt{Task: taskfields.Full()}, Source{})
 	taskfields.Check(t, taskfields.Setup, r.attempt.Task)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -52,7 +53,7 @@ func (r *rig) restart() {
 	r.Clear()
 }
 
-func (r *rig) setUp(ctx context.Context, _ *tasks.Attempt, s *process.Spec) tasks.Outcome {
+func (r *rig) setUp(ctx context.Context, _ *execution.Attempt, s *process.Spec) tasks.Outcome {
 	r.setups.Add(1)
 	os.WriteFile(filepath.Join(s.Dir, "made"), []byte(s.Dir), 0o644)
 	fmt.Fprint(s.Stdout, "first\nlast\n")
@@ -75,8 +76,8 @@ func (r *rig) setUp(ctx context.Context, _ *tasks.Attempt, s *process.Spec) task
 	return tasks.Outcome{}
 }
 
-func (r *rig) attempt(line string) *tasks.Attempt {
-	return &tasks.Attempt{
+func (r *rig) attempt(line string) *execution.Attempt {
+	return &execution.Attempt{
 		Task:   &tasks.Task{Kind: tasks.Command, Setup: &tasks.Setup{Line: line}},
 		N:      r.tasks.Add(1),
 		Stderr: new(bytes.Buffer),
@@ -88,7 +89,7 @@ func (r *rig) attempt(line string) *tasks.Attempt {
 }
 
 // start runs a task that takes some time. It fails the test unless the task is at the path of its setup.
-func (r *rig) start(ctx context.Context, a *tasks.Attempt, takes time.Duration) <-chan tasks.Outcome {
+func (r *rig) start(ctx context.Context, a *execution.Attempt, takes time.Duration) <-chan tasks.Outcome {
 	done := make(chan tasks.Outcome, 1)
 	go func() {
 		done <- r.Run(ctx, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
@@ -103,7 +104,7 @@ func (r *rig) start(ctx context.Context, a *tasks.Attempt, takes time.Duration) 
 	return done
 }
 
-func (r *rig) mustRun(a *tasks.Attempt, wantSetups int32) {
+func (r *rig) mustRun(a *execution.Attempt, wantSetups int32) {
 	r.t.Helper()
 	if out := <-r.start(r.t.Context(), a, 0); out.Code != tasks.OK {
 		r.t.Fatalf("Run = %v: %s, want OK", out.Code, out.Text)

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // compile imitates the compilers of kernels. It prints how many of them find what an earlier task has left.
@@ -18,7 +18,7 @@ done
 echo $n`
 
 func TestCompiledKernelsOutlastATask(t *testing.T) {
-	withGPU := func(a *tasks.Attempt) {
+	withGPU := func(a *execution.Attempt) {
 		a.Task.Project = nil
 		a.GPUs = []int{0}
 	}
@@ -34,18 +34,20 @@ func TestCompiledKernelsOutlastATask(t *testing.T) {
 
 		for _, step := range []struct {
 			name string
-			edit func(*tasks.Attempt)
+			edit func(*execution.Attempt)
 			want string
 		}{
-			{"first task of a project", func(*tasks.Attempt) {}, "0"},
-			{"second task", func(*tasks.Attempt) {}, "4"},
-			{"another project", func(a *tasks.Attempt) { a.Task.Project.Path += "2" }, "0"},
-			{"own place", func(a *tasks.Attempt) { a.Task.Env = map[string]string{"TRITON_HOME": "/x", "CUDA_CACHE_PATH": "own"} }, "2"},
+			{"first task of a project", func(*execution.Attempt) {}, "0"},
+			{"second task", func(*execution.Attempt) {}, "4"},
+			{"another project", func(a *execution.Attempt) { a.Task.Project.Path += "2" }, "0"},
+			{"own place", func(a *execution.Attempt) {
+				a.Task.Env = map[string]string{"TRITON_HOME": "/x", "CUDA_CACHE_PATH": "own"}
+			}, "2"},
 			{"first task with a GPU and no project", withGPU, "0"},
 			{"second such task", withGPU, "4"},
-			{"another GPU", func(a *tasks.Attempt) { withGPU(a); a.GPUs = []int{1} }, "0"},
-			{"another owner", func(a *tasks.Attempt) { withGPU(a); a.Task.Owner = "bob" }, "0"},
-			{"neither", func(a *tasks.Attempt) { a.Task.Project = nil }, "0"},
+			{"another GPU", func(a *execution.Attempt) { withGPU(a); a.GPUs = []int{1} }, "0"},
+			{"another owner", func(a *execution.Attempt) { withGPU(a); a.Task.Owner = "bob" }, "0"},
+			{"neither", func(a *execution.Attempt) { a.Task.Project = nil }, "0"},
 		} {
 			a := w.attempt(compile)
 			step.edit(a)

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -103,7 +104,7 @@ func (w *projectWorker) start() {
 	}
 }
 
-func (w *projectWorker) attempt(line string) *tasks.Attempt {
+func (w *projectWorker) attempt(line string) *execution.Attempt {
 	task := &tasks.Task{Kind: tasks.Command, Shell: line, Added: tasks.Added{Owner: "ann", Project: &tasks.Project{Path: w.project}}}
 	if w.kind.setup != "" {
 		task.Setup = &tasks.Setup{Line: w.kind.setup}
@@ -113,7 +114,7 @@ func (w *projectWorker) attempt(line string) *tasks.Attempt {
 		task.Image = &tasks.Image{Name: "app", Variants: []tasks.ImageVariant{{Platform: tasks.Platform, Layers: []tasks.Content{layer}}}}
 	}
 
-	return &tasks.Attempt{
+	return &execution.Attempt{
 		Task:   task,
 		ID:     newTaskID(),
 		Stdout: new(bytes.Buffer),
@@ -126,7 +127,7 @@ func (w *projectWorker) attempt(line string) *tasks.Attempt {
 }
 
 // run runs an attempt, which must succeed. It calls meanwhile after the program, while the attempt still runs.
-func (w *projectWorker) run(a *tasks.Attempt, meanwhile func()) (printed string, cause tasks.Cause) {
+func (w *projectWorker) run(a *execution.Attempt, meanwhile func()) (printed string, cause tasks.Cause) {
 	w.t.Helper()
 
 	out := w.outcome(a, meanwhile)
@@ -136,7 +137,7 @@ func (w *projectWorker) run(a *tasks.Attempt, meanwhile func()) (printed string,
 	return strings.Join(strings.Fields(fmt.Sprint(a.Stdout)), " "), out.Cause.OrZero()
 }
 
-func (w *projectWorker) outcome(a *tasks.Attempt, meanwhile func()) tasks.Outcome {
+func (w *projectWorker) outcome(a *execution.Attempt, meanwhile func()) tasks.Outcome {
 	return workdir.Run(w.t.Context(), &w.work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
 		exit, err := process.Run(w.t.Context(), s)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/internal/processor"
 )
@@ -39,7 +40,7 @@ func (img *image) release(out tasks.Outcome, remains *kept.Remains) {
 
 // openImage acquires the variant of an attempt's image that matches this platform. The caller must
 // release it.
-func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error) {
+func (c *Cache) openImage(ctx context.Context, a *execution.Attempt) (*image, error) {
 	if c.cfg.Images == nil {
 		return nil, &process.Error{Code: tasks.Refused, Text: "this worker can't run images"}
 	}
@@ -85,7 +86,7 @@ var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr
 
 // enter makes s run inside the image: it adds the image to s.Box and the image's variables to
 // s.Env. Variables that the attempt sets take precedence.
-func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
+func (img *image) enter(a *execution.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: d.ImageScratch()}
 	s.Box.Image.HostDirs = img.hostDirs
 	s.Box.Image.Private = img.private
@@ -119,7 +120,7 @@ func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 
 // isOwnVariable reports whether the named variable is set by the task, by its resources or by
 // scagent.
-func isOwnVariable(a *tasks.Attempt, name string) bool {
+func isOwnVariable(a *execution.Attempt, name string) bool {
 	_, ofTask := a.Task.Env[name]
 	_, ofResources := a.Env[name]
 	return ofTask || ofResources || strings.HasPrefix(name, "SCAGENT_")

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestInstallationOutsideDirectoryCausesWarning(t *testing.T) {
@@ -59,7 +60,7 @@ func TestInstallationOutsideDirectoryCausesWarning(t *testing.T) {
 
 func TestRefusalOfPipNamesRecipe(t *testing.T) {
 	r := newRig(t, func(cfg *environment.Config) {
-		cfg.RunProgram = func(_ context.Context, _ *tasks.Attempt, s *process.Spec) tasks.Outcome {
+		cfg.RunProgram = func(_ context.Context, _ *execution.Attempt, s *process.Spec) tasks.Outcome {
 			fmt.Fprintln(s.Stderr, "error: externally-managed-environment")
 			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 		}

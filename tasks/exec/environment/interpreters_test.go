@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestSetupRunsAgainAfterItsInterpreterHasGone(t *testing.T) {
@@ -34,7 +35,7 @@ func checkUpgrades(t *testing.T, refer func(dir, python string)) {
 	}
 
 	r := newRig(t)
-	r.cfg.RunProgram = func(ctx context.Context, a *tasks.Attempt, s *process.Spec) tasks.Outcome {
+	r.cfg.RunProgram = func(ctx context.Context, a *execution.Attempt, s *process.Spec) tasks.Outcome {
 		os.Mkdir(s.Dir+"/bin", 0o755)
 		os.Symlink(s.Dir+"/made", s.Dir+"/bin/own")
 		refer(s.Dir, python)

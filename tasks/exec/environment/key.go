@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -140,7 +141,7 @@ type treeDigest struct {
 
 // of returns the summary, including the digest, of one of an attempt's trees. If several attempts
 // need the same tree, one reads it and the others wait.
-func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt, packed *tasks.Content) (*treeSummary, error) {
+func (t *treeDigests) of(ctx context.Context, a *execution.Attempt, packed *tasks.Content) (*treeSummary, error) {
 	d := t.lookUp(hashOf(packed))
 	select {
 	case d.turn <- struct{}{}:
@@ -181,7 +182,7 @@ func (t *treeDigests) lookUp(hash string) *treeDigest {
 	return d
 }
 
-func readDigest(ctx context.Context, a *tasks.Attempt, packed *tasks.Content) (*treeSummary, error) {
+func readDigest(ctx context.Context, a *execution.Attempt, packed *tasks.Content) (*treeSummary, error) {
 	if packed.Blob == "" {
 		return digestOf(ctx, bytes.NewReader(packed.Inline))
 	}

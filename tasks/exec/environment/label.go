@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // label describes an environment to people, such as "pip …, python:3.12".
@@ -26,5 +26,5 @@ func programOf(line string) string {
 	if end := strings.IndexAny(line, " \t\r\n=;&|<>$"); end >= 0 {
 		line = line[:end] + " …"
 	}
-	return tasks.Shorten(tasks.Line(line), maxChars)
+	return phrase.Shorten(phrase.Line(line), maxChars)
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // setupLog stores the end of a build's output for all the attempts that are waiting for the build.
@@ -41,7 +42,7 @@ func (l *setupLog) setState(s tasks.SetupState) {
 }
 
 // showTo makes the log available to the attempt's master until stop is called.
-func (l *setupLog) showTo(a *tasks.Attempt) (stop func()) {
+func (l *setupLog) showTo(a *execution.Attempt) (stop func()) {
 	if a.WatchSetup == nil {
 		return func() {}
 	}

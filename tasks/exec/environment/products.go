@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A task's inputs are written on top of the setup's files. Replacing a file that the setup created
@@ -150,5 +150,5 @@ func (e *entry) replacedWarning(sub string, inputs []string) string {
 }
 
 func describeReplaced(names []string, verb, remedy string) string {
-	return tasks.ReplacedText + listFiles(names) + ", which the setup " + verb + "; hint: leave " + tasks.Plural(len(names), "it", "them") + " out " + remedy
+	return phrase.ReplacedText + listFiles(names) + ", which the setup " + verb + "; hint: leave " + phrase.Plural(len(names), "it", "them") + " out " + remedy
 }

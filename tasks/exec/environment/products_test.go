@@ -11,10 +11,11 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // makeProducts is a setup that makes files, changes "config", and writes "lock" again with its content.
-func makeProducts(_ context.Context, _ *tasks.Attempt, s *process.Spec) tasks.Outcome {
+func makeProducts(_ context.Context, _ *execution.Attempt, s *process.Spec) tasks.Outcome {
 	for name, text := range map[string]string{"out": "", "src/m.o": "", "modules/a/b/c/d": "", "config": "changed", "lock": "1"} {
 		path := filepath.Join(s.Dir, name)
 		os.MkdirAll(filepath.Dir(path), 0o755)

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -76,7 +77,7 @@ func TestOverlayAndCopyGiveTheSameOutputs(t *testing.T) {
 
 // commitSource returns a source whose files all have the name of the commit as their content.
 func commitSource(commit, sub string) environment.Source {
-	fill := func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
+	fill := func(_ context.Context, _ *execution.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 		top := filepath.Join(d.Path(), sub)
 		if err := os.MkdirAll(filepath.Join(top, "d"), 0o755); err != nil {
 			return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // runInProject runs a task whose project has the file "sent", and returns what it prints.
@@ -39,7 +40,7 @@ func startProjects(t *testing.T, state string) (_ *workdir.Config, stop func()) 
 func runOn(t *testing.T, work *workdir.Config, task tasks.Task) (string, tasks.Outcome) {
 	var printed bytes.Buffer
 	task.Inputs = []tasks.Input{{Name: "sent", ModTime: task.Project.SentAt, Content: tasks.Content{Inline: []byte("here\n")}}}
-	a := &tasks.Attempt{Task: &task, Stdout: &printed, Stderr: io.Discard}
+	a := &execution.Attempt{Task: &task, Stdout: &printed, Stderr: io.Discard}
 	a.Keep = func(string) (tasks.Content, error) { return tasks.Content{}, nil }
 
 	out := workdir.Run(t.Context(), work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {

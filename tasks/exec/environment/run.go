@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/project"
 )
@@ -36,11 +37,11 @@ type Source struct {
 	// Fill may outlive the attempt that started it, so it must use only the ctx and the attempt
 	// that it is given. If it fails, the waiting attempts end with the process.Failure for its
 	// error. They try again if the attempt that started Fill has gone, or had different secrets.
-	Fill func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]Clone, error)
+	Fill func(ctx context.Context, a *execution.Attempt, d *workdir.Dir) ([]Clone, error)
 
 	// Update is optional, and is called for each attempt. It returns the Source of an extra layer
 	// that brings the cached files up to date, or the zero Source if they are current.
-	Update func(ctx context.Context, a *tasks.Attempt, kept Kept) Source
+	Update func(ctx context.Context, a *execution.Attempt, kept Kept) Source
 }
 
 // recipe says how an environment is built.
@@ -50,7 +51,7 @@ type recipe struct {
 	// layered on top of this one's.
 	belowCommit bool
 	// attempt runs the setup. Its task contains the setup's command, variables and inputs.
-	attempt tasks.Attempt
+	attempt execution.Attempt
 	owner   string // see workdir.OwnerOf
 
 	image  *image          // nil if the setup and tasks run on the host
@@ -61,14 +62,14 @@ type recipe struct {
 // Run prepares the environment of an attempt that has a Setup or an Image, and calls do in it, as
 // workdir.Run does for other attempts. do may run any number of programs, one after another, using
 // copies of the spec.
-func (c *Cache) Run(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func (c *Cache) Run(ctx context.Context, a *execution.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	return c.RunFrom(ctx, a, Source{}, do)
 }
 
 // RunFrom is like Run, but the environment starts with the files of source, and the task needn't
 // have a Setup. With Setup.WithoutCommit, the source's files are instead layered on top of the
 // setup's files.
-func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+func (c *Cache) RunFrom(ctx context.Context, a *execution.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if workdir.RunsInProject(a.Task) {
 		source.Sub = workdir.ProjectName
 	}
@@ -174,7 +175,7 @@ func (r *recipe) takeSource() *recipe {
 
 // runInImage runs an attempt that has an image but no setup or source, and therefore needs no
 // entry.
-func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runInImage(ctx context.Context, a *execution.Attempt, r *recipe, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	a.Preparing("")
 	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir, Sub: r.source.Sub}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		useDirAsTask(s, d.Base())
@@ -189,7 +190,7 @@ func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workd
 
 // runInCopy runs an attempt in a copy of the files of e, which the attempt uses exclusively. layers
 // lists the directories to copy, lowest layer first.
-func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runInCopy(ctx context.Context, a *execution.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := e.clearTask(); err != nil {
 		return process.Failure(ctx, err)
 	}
@@ -220,7 +221,7 @@ func useDirAsTask(s *process.Spec, dir string) {
 // runInMountedCopy runs an attempt that has a project. It copies the files of the shared entry e
 // and mounts the copy. Unlike an overlay, a copy can be reused by the next attempt, and directories
 // in it can be renamed whatever user the agent runs as.
-func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runInMountedCopy(ctx context.Context, a *execution.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := os.MkdirAll(e.task(), 0o700); err != nil {
 		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
 	}
@@ -252,7 +253,7 @@ func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry
 
 // runInOverlay runs an attempt in an overlay mount on the entry e, and inside its image if it has
 // one. layers lists the overlay's lower directories, lowest first.
-func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runInOverlay(ctx context.Context, a *execution.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := os.MkdirAll(e.task(), 0o700); err != nil {
 		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
 	}
@@ -285,7 +286,7 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 
 // split separates a task from its setup. It returns a copy of the attempt that has only the task's
 // own inputs, and the recipe for building its environment.
-func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
+func split(a *execution.Attempt, source Source) (*execution.Attempt, *recipe) {
 	own := *a
 	if own.Entering == nil {
 		own.Entering = func(tasks.Phase) {}

@@ -4,11 +4,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // withToken gives an attempt a secret variable, as a worker does.
-func withToken(a *tasks.Attempt, token string) *tasks.Attempt {
+func withToken(a *execution.Attempt, token string) *execution.Attempt {
 	a.Task.SecretEnv = map[string]string{"TOKEN": token}
 	a.Task.Env = a.Task.SecretEnv
 	return a
@@ -37,7 +37,7 @@ func TestFailedSetupRunsAgainForAnotherSecret(t *testing.T) {
 func TestSetupWithSecretServesOnlyItsOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		of := func(owner string) *tasks.Attempt {
+		of := func(owner string) *execution.Attempt {
 			a := r.attempt("make")
 			a.Task.Owner = owner
 			return a

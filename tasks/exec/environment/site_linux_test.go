@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 type variables = map[string]string
@@ -33,9 +34,9 @@ func valuesIn(s *process.Spec, name string) (values string) {
 }
 
 // seenValues runs an attempt, and returns the values that a variable has in its setup and in its task.
-func seenValues(r *rig, a *tasks.Attempt, name string) (inSetup, inTask string) {
+func seenValues(r *rig, a *execution.Attempt, name string) (inSetup, inTask string) {
 	r.t.Helper()
-	r.cfg.RunProgram = func(_ context.Context, _ *tasks.Attempt, s *process.Spec) tasks.Outcome {
+	r.cfg.RunProgram = func(_ context.Context, _ *execution.Attempt, s *process.Spec) tasks.Outcome {
 		inSetup = valuesIn(s, name)
 		return tasks.Outcome{}
 	}
@@ -158,7 +159,7 @@ func TestSetupWithoutNetworkNamesWithheldProxy(t *testing.T) {
 	t.Setenv("https_proxy", "http://user:hunter2@proxy:1")
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(cfg *environment.Config) {
-			cfg.RunProgram = func(_ context.Context, a *tasks.Attempt, s *process.Spec) tasks.Outcome {
+			cfg.RunProgram = func(_ context.Context, a *execution.Attempt, s *process.Spec) tasks.Outcome {
 				fmt.Fprintln(s.Stderr, a.Task.Shell)
 				return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 			}

@@ -17,9 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/taskerr"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // This file contains the extra handling for snapshots, which are images of the submitter's own
@@ -38,7 +40,7 @@ func (img *image) enterSnapshot(d *workdir.Dir, box *sandbox.Image) {
 // running wraps do, which runs programs in the image after enter has been called. For a snapshot,
 // the wrapper mounts the installations inside the project and calls do through GuardReads. For any
 // other image, or a nil img, running returns do itself.
-func (img *image) running(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
+func (img *image) running(ctx context.Context, a *execution.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
 	if img == nil || img.Listing == nil {
 		return do
 	}
@@ -53,7 +55,7 @@ func (img *image) running(ctx context.Context, a *tasks.Attempt, do func(*workdi
 
 // forSetup returns a handle on the image that stays valid until release is called, because a setup
 // may outlive the attempt that started it. img may be nil.
-func (img *image) forSetup(a *tasks.Attempt) (_ *image, release func()) {
+func (img *image) forSetup(a *execution.Attempt) (_ *image, release func()) {
 	if img == nil || img.View == nil {
 		return img, func() {}
 	}
@@ -69,7 +71,7 @@ func (img *image) forSetup(a *tasks.Attempt) (_ *image, release func()) {
 // GuardReads calls run, which runs the program of s or makes a function call in that program. If a
 // file of the image couldn't be downloaded meanwhile, GuardReads reports the attempt as lost,
 // whatever run returned. The exception is an attempt that failed after ctx had ended.
-func GuardReads(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
+func GuardReads(ctx context.Context, a *execution.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	use := ViewOf(s)
 	if use == nil {
 		return run()
@@ -116,7 +118,7 @@ func ViewOf(s *process.Spec) *lazyfs.Use {
 	return use
 }
 
-func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
+func unreadOutcome(a *execution.Attempt, err error) tasks.Outcome {
 	out := tasks.Outcome{Code: tasks.Lost, Fault: tasks.FaultWorker, Cause: &tasks.Cause{Code: tasks.CauseUnreadFile}}
 	reason := err.Error()
 
@@ -129,7 +131,7 @@ func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
 		reason = "the snapshot is damaged; hint: run \"scagent cache -clear\" on the submitting host, then resubmit the job"
 	}
 
-	out.Text = tasks.Line(fmt.Sprintf("can't download a file from the image: %s", reason))
+	out.Text = phrase.Line(fmt.Sprintf("can't download a file from the image: %s", reason))
 	return out
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/catalog"
@@ -154,7 +155,7 @@ func (r *snapshotRig) run(ctx context.Context, task tasks.Task) (string, tasks.O
 	task.Shell = r.Expand(task.Shell)
 
 	var printed bytes.Buffer
-	a := &tasks.Attempt{Task: &task, ID: newTaskID(), Run: r.runID, Stdout: &printed, Stderr: io.Discard}
+	a := &execution.Attempt{Task: &task, ID: newTaskID(), Run: r.runID, Stdout: &printed, Stderr: io.Discard}
 	a.Keep = func(path string) (tasks.Content, error) {
 		b, err := os.ReadFile(path)
 		return tasks.Content{Inline: b}, err

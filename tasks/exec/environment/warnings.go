@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -78,7 +79,7 @@ func differenceWarning(differing, inputs []string) string {
 func listFiles(names []string) string {
 	var shown []string
 	for _, name := range names[:min(len(names), maxNamedFiles)] {
-		shown = append(shown, tasks.Shorten(tasks.Line(name), maxNameChars))
+		shown = append(shown, phrase.Shorten(phrase.Line(name), maxNameChars))
 	}
 
 	list := strings.Join(shown, ", ")

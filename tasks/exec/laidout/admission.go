@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -81,7 +82,7 @@ type attemptID struct {
 	n    uint32
 }
 
-func idOf(a *tasks.Attempt) attemptID { return attemptID{a.ID, a.N} }
+func idOf(a *execution.Attempt) attemptID { return attemptID{a.ID, a.N} }
 
 // gate decides when attempts get their directories. It tracks the attempts that are waiting for a
 // directory and the ones that are using one. Lock gate.mu before Cache.mu.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -32,7 +34,7 @@ type busyHost struct {
 	diskSize   int64
 	otherBytes int64 // that other programs use
 	mustStay   bool
-	ids        *tasks.IDs
+	ids        *taskid.Generator
 
 	filesMu sync.Mutex
 	files   map[*os.File]int64 // with their simulated sizes
@@ -48,7 +50,7 @@ type busyHost struct {
 func onBusyHost(t *testing.T, diskSize int64, test func(*busyHost)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &busyHost{t: t, top: t.TempDir(), began: time.Now(), diskSize: diskSize, files: map[*os.File]int64{}}
-		ids, err := tasks.NewIDs(strings.Repeat("a", 26))
+		ids, err := taskid.NewGenerator(strings.Repeat("a", 26))
 		must(t, err)
 		h.ids = ids
 
@@ -92,7 +94,7 @@ func (h *busyHost) runWith(ctx context.Context, bytes int64, owner string, slots
 	for ctx.Err() == nil {
 		h.mu.Lock()
 		h.attempts++
-		a := &tasks.Attempt{Task: &tasks.Task{}, ID: id, Run: id, CallerID: owner, N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
+		a := &execution.Attempt{Task: &tasks.Task{}, ID: id, Run: id, CallerID: owner, N: uint32(h.attempts), Slots: slots, Waiting: h.noteReason}
 		h.mu.Unlock()
 
 		if err := h.attempt(ctx, a, bytes, owner, took); !errors.Is(err, ErrNoSpace) {
@@ -107,7 +109,7 @@ func (h *busyHost) runWith(ctx context.Context, bytes int64, owner string, slots
 	return ctx.Err()
 }
 
-func (h *busyHost) attempt(ctx context.Context, a *tasks.Attempt, bytes int64, owner string, took time.Duration) error {
+func (h *busyHost) attempt(ctx context.Context, a *execution.Attempt, bytes int64, owner string, took time.Duration) error {
 	ctx, use := h.budget.Begin(ctx, budget.RunID{Master: owner})
 	defer use.End()
 
@@ -295,7 +297,7 @@ func TestDownloadsAreClaimedOnce(t *testing.T) {
 			ctx, use := h.budget.Begin(h.t.Context(), budget.RunID{})
 			defer use.End()
 
-			a := &tasks.Attempt{Task: &tasks.Task{}, ID: h.ids.Next(), Slots: 1}
+			a := &execution.Attempt{Task: &tasks.Task{}, ID: h.ids.Next(), Slots: 1}
 			if err := h.cache.Claim(ctx, Need{Attempt: a, Blobs: map[string]int64{c.blob: copyBytes}, CopyBytes: copyBytes}); !errors.Is(err, c.want) {
 				h.t.Errorf("claim %d, for the blob %s, gives %v, want %v", i, c.blob, err, c.want)
 			}

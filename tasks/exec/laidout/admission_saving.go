@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // A large task would starve if smaller ones took each bit of space as it is freed. So the gate
@@ -39,7 +40,7 @@ type refusal struct {
 
 // refusalOfLocked returns the refusal of a's task, or nil. It first forgets the tasks that are no
 // longer offered.
-func (g *gate) refusalOfLocked(a *tasks.Attempt) *refusal {
+func (g *gate) refusalOfLocked(a *execution.Attempt) *refusal {
 	g.refusals = slices.DeleteFunc(g.refusals, func(r *refusal) bool { return time.Since(r.at) > offerInterval })
 
 	for _, r := range g.refusals {
@@ -52,7 +53,7 @@ func (g *gate) refusalOfLocked(a *tasks.Attempt) *refusal {
 
 // refuseLocked records that an attempt didn't get its claim. isOvertaken says that it would fit
 // without the tasks that have started since it was submitted.
-func (g *gate) refuseLocked(a *tasks.Attempt, wanted *claim, isOvertaken bool) {
+func (g *gate) refuseLocked(a *execution.Attempt, wanted *claim, isOvertaken bool) {
 	r := g.refusalOfLocked(a)
 	if r == nil { // save nothing yet, because another worker may take the task at once
 		r = &refusal{task: a.ID, run: a.Run, master: a.CallerID}
@@ -67,7 +68,7 @@ func (g *gate) refuseLocked(a *tasks.Attempt, wanted *claim, isOvertaken bool) {
 }
 
 // saverLocked returns the refusal of the task to which a must leave the given number of bytes, or nil.
-func (g *gate) saverLocked(a *tasks.Attempt, bytes int64) *refusal {
+func (g *gate) saverLocked(a *execution.Attempt, bytes int64) *refusal {
 	for _, r := range g.refusals {
 		if r.task == a.ID {
 			break

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -39,7 +40,7 @@ type Need struct {
 	Blobs     map[string]int64 // sizes by hash, of the inputs that aren't on the disk or could be evicted
 	CopyBytes int64            // the size of its own copy of the inputs
 
-	Attempt *tasks.Attempt
+	Attempt *execution.Attempt
 	// MustStay makes the attempt wait for space instead of getting ErrNoSpace, because it can't be
 	// given back to its master.
 	MustStay bool
@@ -113,7 +114,7 @@ func (g *gate) tryClaim(ctx context.Context, n Need) error {
 }
 
 // checkLocked returns a *NoSpaceError, and records the refusal, if an attempt can't have a claim now.
-func (g *gate) checkLocked(a *tasks.Attempt, wanted *claim) error {
+func (g *gate) checkLocked(a *execution.Attempt, wanted *claim) error {
 	// The running tasks may be waiting for an attempt without a slot, or for a nested call.
 	if a.Slots == 0 || a.Task.Depth > 0 {
 		return nil
@@ -140,7 +141,7 @@ func (g *gate) checkLocked(a *tasks.Attempt, wanted *claim) error {
 
 // withoutLaterLocked returns what room would be without the attempts that have started since a's task
 // was submitted.
-func (g *gate) withoutLaterLocked(a *tasks.Attempt, room space) space {
+func (g *gate) withoutLaterLocked(a *execution.Attempt, room space) space {
 	blobs := map[string]int64{}
 	hasOlder := false
 	for other, c := range g.claims {
@@ -186,7 +187,7 @@ func (g *gate) dropClaimAtEnd(ctx context.Context, id attemptID) {
 }
 
 // IsShared reports whether attempts other than a have claimed space, which they will free. c may be nil.
-func (c *Cache) IsShared(a *tasks.Attempt) bool {
+func (c *Cache) IsShared(a *execution.Attempt) bool {
 	if c == nil {
 		return false
 	}
@@ -202,7 +203,7 @@ func (g *gate) hasOthersLocked(id attemptID) bool {
 
 // Written reports that the inputs of an attempt are on the disk, or that no more will be written. c
 // may be nil.
-func (c *Cache) Written(a *tasks.Attempt) {
+func (c *Cache) Written(a *execution.Attempt) {
 	if c == nil {
 		return
 	}
@@ -223,7 +224,7 @@ func (p *Pass) noteWrittenLocked() {
 
 // UseAgain records that a later attempt is running in p's directory, as happens when an interpreter
 // stays running between function calls. The worker then isn't idle. p may be nil.
-func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
+func (p *Pass) UseAgain(ctx context.Context, a *execution.Attempt) {
 	if p == nil {
 		return
 	}

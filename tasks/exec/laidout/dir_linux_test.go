@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -54,7 +55,7 @@ func newSealedDirWith(t *testing.T, c *Cache, content uint64) *Dir {
 // take admits an attempt that has no other to wait for, and returns its directory.
 func take(t *testing.T, c *Cache, job Job, plan *Plan) *Dir {
 	t.Helper()
-	pass, err := c.Admit(t.Context(), Request{Job: job, Plan: plan, Need: Need{Attempt: &tasks.Attempt{Task: &tasks.Task{}, Slots: 1}}})
+	pass, err := c.Admit(t.Context(), Request{Job: job, Plan: plan, Need: Need{Attempt: &execution.Attempt{Task: &tasks.Task{}, Slots: 1}}})
 	must(t, err)
 	return pass.Dir
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -37,7 +38,7 @@ func TestLaterCopiesAreClonedFromAnUntouchedFile(t *testing.T) {
 			for range 3 {
 				plan := NewPlan(nil)
 				must(t, plan.Add(&Entry{Name: "data", Mode: 0o600, Bytes: minCloneBytes, Content: 7}))
-				pass, err := cache.Admit(ctx, Request{Plan: plan, Need: Need{Attempt: &tasks.Attempt{Task: &tasks.Task{}, Slots: 1}}})
+				pass, err := cache.Admit(ctx, Request{Plan: plan, Need: Need{Attempt: &execution.Attempt{Task: &tasks.Task{}, Slots: 1}}})
 				must(t, err)
 
 				f, err := os.CreateTemp(top, "copy")

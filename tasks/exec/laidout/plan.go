@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Entry is a file, a directory or a symbolic link of a plan.
@@ -267,7 +267,7 @@ func parentOf(name string) string {
 
 // label describes the plan to people, using the alphabetically first file name.
 func (p *Plan) label() string {
-	first := tasks.Shorten(tasks.Line(p.firstFile), 60)
+	first := phrase.Shorten(phrase.Line(p.firstFile), 60)
 	if p.files > 1 {
 		return fmt.Sprintf("%s and %d more", first, p.files-1)
 	}

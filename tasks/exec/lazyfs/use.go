@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
@@ -38,7 +39,7 @@ func (v *view) newUse() *Use {
 }
 
 // WorkFor sets the attempt on whose behalf the programs read files from now on.
-func (u *Use) WorkFor(a *tasks.Attempt) {
+func (u *Use) WorkFor(a *execution.Attempt) {
 	u.view.mu.Lock()
 	u.run = a.Run
 	u.master = a.Caller
@@ -69,7 +70,7 @@ func (u *Use) waitReason() string {
 
 // Another returns a second Use of the same view, for programs that may outlive u's programs. u may
 // already be closed.
-func (u *Use) Another(a *tasks.Attempt) *Use {
+func (u *Use) Another(a *execution.Attempt) *Use {
 	v := u.view
 	v.views.mu.Lock()
 	v.holds++

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/catalog"
@@ -67,7 +68,7 @@ func New(cfg Config) *Views { return &Views{cfg: cfg, open: map[viewKey]*view{}}
 // Use returns a handle on an attempt's snapshot, and mounts the snapshot if necessary. hash is the
 // hash of the listing l. The error wraps ErrNoFUSE if this host can't mount it. The caller must
 // close the Use.
-func (vs *Views) Use(a *tasks.Attempt, hash string, l *catalog.Listing) (*Use, error) {
+func (vs *Views) Use(a *execution.Attempt, hash string, l *catalog.Listing) (*Use, error) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 

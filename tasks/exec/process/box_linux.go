@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 type boxInit = sandbox.Init
@@ -101,7 +102,7 @@ func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 		return e.Text, e.Cause
 	}
 
-	text := program + tasks.NotInImageText + image.Name
+	text := program + phrase.NotInImageText + image.Name
 	switch {
 	case slices.Equal(s.Argv, defaultShell()):
 		text += "; hint: run one of the image's programs with: scagent exec ID -- COMMAND"

@@ -9,7 +9,9 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/errno"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/taskerr"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Outcome returns the outcome of an attempt that ran this one program. ctx is the
@@ -41,17 +43,17 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 		out.Exit = ex.Status
 		out.Text = fmt.Sprintf("exit status %d", ex.Status)
 	case len(ex.Left) > 0:
-		out.Text = tasks.KilledText + strings.Join(ex.Left, ", ") +
+		out.Text = phrase.KilledText + strings.Join(ex.Left, ", ") +
 			"; hint: to keep a process running, start it with a service manager such as systemd-run"
 		out.Cause = &tasks.Cause{Code: tasks.CauseLeftProcesses}
 	}
 
 	if ex.OutOfMemory != "" {
-		out.Text = tasks.OutOfMemoryText + ex.OutOfMemory
+		out.Text = phrase.OutOfMemoryText + ex.OutOfMemory
 		out.Cause = &tasks.Cause{Code: tasks.CauseOutOfMemory}
 	}
 
-	out.Fault = tasks.Blame(out.Code, true)
+	out.Fault = execution.Blame(out.Code, true)
 	if ex.OutputCut {
 		NoteCutOutput(&out)
 	}
@@ -96,7 +98,7 @@ func Failure(ctx context.Context, err error) tasks.Outcome {
 // blamed sets the Fault of an attempt whose program never ran, if it is not known yet.
 func blamed(out tasks.Outcome) tasks.Outcome {
 	if out.Fault == tasks.FaultUnknown {
-		out.Fault = tasks.Blame(out.Code, false)
+		out.Fault = execution.Blame(out.Code, false)
 	}
 	return out
 }

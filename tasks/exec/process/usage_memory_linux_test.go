@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // cgroupWith returns a directory with files in place of a cgroup.
@@ -48,7 +49,7 @@ func TestTaskKilledForMemorySaysSo(t *testing.T) {
 		if c.exit.OutOfMemory != c.want {
 			t.Errorf("%s: OutOfMemory = %q, want %q", c.name, c.exit.OutOfMemory, c.want)
 		}
-		if got := c.exit.Outcome(t.Context()).Text; c.want != "" && got != tasks.OutOfMemoryText+c.want {
+		if got := c.exit.Outcome(t.Context()).Text; c.want != "" && got != phrase.OutOfMemoryText+c.want {
 			t.Errorf("%s: the outcome says %q", c.name, got)
 		}
 		if got := c.exit.Outcome(t.Context()).Cause; got.Is(tasks.CauseOutOfMemory) != (c.want != "") {

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestMain(m *testing.M) {
@@ -58,7 +59,7 @@ func layerOf(t *testing.T, entries ...entry) []byte {
 }
 
 // attemptWith returns an attempt whose image has the layers.
-func attemptWith(layers ...[]byte) (*tasks.Attempt, *tasks.ImageVariant) {
+func attemptWith(layers ...[]byte) (*execution.Attempt, *tasks.ImageVariant) {
 	v := tasks.ImageVariant{Platform: tasks.Platform}
 	blobs := map[string][]byte{}
 	for _, layer := range layers {
@@ -68,7 +69,7 @@ func attemptWith(layers ...[]byte) (*tasks.Attempt, *tasks.ImageVariant) {
 		v.Layers = append(v.Layers, tasks.Content{Blob: name, Size: int64(len(layer))})
 	}
 
-	a := &tasks.Attempt{
+	a := &execution.Attempt{
 		Task: &tasks.Task{Image: &tasks.Image{Name: "app:1", Variants: []tasks.ImageVariant{v}}},
 		Open: func(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(blobs[c.Blob])), nil

@@ -15,8 +15,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const rootName = "root"
@@ -70,7 +72,7 @@ func (img *Image) isDeleted() bool { return slices.ContainsFunc(img.holds, (*dir
 // Acquire gets the layers with a.Open. It reports its steps to a.Preparing, but leaves the final call with ""
 // to the caller. If the image cannot be unpacked, the error is a *process.Error with the code SetupFailed.
 // process.Failure gives the outcome for any error.
-func (c *Cache) Acquire(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVariant) (*Image, error) {
+func (c *Cache) Acquire(ctx context.Context, a *execution.Attempt, v *tasks.ImageVariant) (*Image, error) {
 	acquire := c.holdLayers
 	if v.Snapshot {
 		acquire = c.acquireSnapshot
@@ -92,9 +94,9 @@ func (c *Cache) Acquire(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVar
 	return nil, named(a, err)
 }
 
-func (c *Cache) holdLayers(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVariant) (*Image, error) {
+func (c *Cache) holdLayers(ctx context.Context, a *execution.Attempt, v *tasks.ImageVariant) (*Image, error) {
 	name, _, _ := strings.Cut(a.Task.Image.Name, "@")
-	img := &Image{Label: tasks.OneLine(name, 100)}
+	img := &Image{Label: phrase.OneLine(name, 100)}
 
 	// A layer's files depend on the layers below it, so its key covers them too.
 	key := sha256.New()
@@ -139,7 +141,7 @@ func markAsTop(h *dircache.Hold) {
 
 // named converts an error from unpacking an attempt's image into a SetupFailed error that includes
 // the image's name.
-func named(a *tasks.Attempt, err error) error {
+func named(a *execution.Attempt, err error) error {
 	text := err.Error()
 	if dircache.IsFull(err) {
 		text = "the disk with this worker's state directory is full; hint: free some space there, or use a smaller image"
@@ -148,7 +150,7 @@ func named(a *tasks.Attempt, err error) error {
 	return &process.Error{
 		Code:  tasks.SetupFailed,
 		Fault: tasks.FaultStart,
-		Text:  tasks.Line(fmt.Sprintf("can't unpack image %.100s: %s", a.Task.Image.Name, text)),
+		Text:  phrase.Line(fmt.Sprintf("can't unpack image %.100s: %s", a.Task.Image.Name, text)),
 		Err:   err,
 	}
 }

@@ -9,10 +9,11 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/catalog"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Without FUSE, each section of a snapshot is a layer. So a change in one installation leaves the others as they are.
@@ -25,17 +26,17 @@ func (c *Cache) sectionKey(p *catalog.Section) string {
 
 // holdSections acquires a cache entry for each section of img's snapshot, unpacking it if necessary, and
 // adds the entries to img as layers.
-func (c *Cache) holdSections(ctx context.Context, a *tasks.Attempt, img *Image) error {
+func (c *Cache) holdSections(ctx context.Context, a *execution.Attempt, img *Image) error {
 	entries := c.dirs.Entries()
 
 	missing := catalog.Listing{Sections: slices.DeleteFunc(slices.Clone(img.Listing.Sections), func(p catalog.Section) bool {
 		return slices.ContainsFunc(entries, func(e budget.Entry) bool { return strings.HasPrefix(e.Key, c.sectionKey(&p)) })
 	})}
 	packed, unpacked := missing.Sizes()
-	cost := fmt.Sprintf("%sup to %s, which take %s unpacked", tasks.WholeSnapshotStep, humanize.Bytes(uint64(packed)), humanize.Bytes(uint64(unpacked)))
+	cost := fmt.Sprintf("%sup to %s, which take %s unpacked", phrase.WholeSnapshotStep, humanize.Bytes(uint64(packed)), humanize.Bytes(uint64(unpacked)))
 
 	for _, p := range slices.Backward(img.Listing.Sections) { // the first section is the top layer
-		u := &sectionUnpacking{cache: c, attempt: a, section: &p, label: img.Label + ", " + tasks.OneLine(p.Path, 200), step: cost}
+		u := &sectionUnpacking{cache: c, attempt: a, section: &p, label: img.Label + ", " + phrase.OneLine(p.Path, 200), step: cost}
 
 		hold, err := c.dirs.Acquire(ctx, &dircache.Request{
 			Key:     c.sectionKey(&p),

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/taskerr"
@@ -39,7 +40,7 @@ type fileVersion [16]byte
 // path can lead through a symbolic link.
 type sectionUnpacking struct {
 	cache       *Cache
-	attempt     *tasks.Attempt
+	attempt     *execution.Attempt
 	section     *catalog.Section
 	label, step string
 }

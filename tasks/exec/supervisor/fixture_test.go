@@ -30,6 +30,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -106,7 +107,7 @@ func agent() int {
 		fmt.Println("cgroups: want", !has)
 		return 1
 	}
-	at := &tasks.Attempt{Task: &tasks.Task{}, N: 1, Stdout: os.Stdout, Stderr: os.Stderr}
+	at := &execution.Attempt{Task: &tasks.Task{}, N: 1, Stdout: os.Stdout, Stderr: os.Stderr}
 	rand.Read(at.ID[:]) // unique, since processes are found and killed by it
 	cfg := &workdir.Config{Root: s.Dir(), Nets: s.Nets()}
 	ctx, cancel := context.WithCancelCause(context.Background())

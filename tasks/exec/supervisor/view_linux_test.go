@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // The orphan has neither a cgroup nor a brand, since package process does not start it.
@@ -20,7 +21,7 @@ func TestOrphanInAnEnvironmentIsFoundByItsMark(t *testing.T) {
 	defer s.Close()
 
 	orphan := exec.Command("sh", "-c", "echo; read line")
-	a := &tasks.Attempt{Task: &tasks.Task{Kind: tasks.Command}}
+	a := &execution.Attempt{Task: &tasks.Task{Kind: tasks.Command}}
 	view := workdir.View{Path: filepath.Join(t.TempDir(), "task")}
 	workdir.RunIn(t.Context(), &workdir.Config{Root: s.Dir()}, a, view, func(_ *workdir.Dir, spec *process.Spec) tasks.Outcome {
 		orphan.Env = spec.Env

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
@@ -38,7 +39,7 @@ func Failure(what string, err error) error {
 // isLostUpload reports whether err means that the master no longer has a file of the task. A temporary
 // file is another matter, because the master makes it again.
 func isLostUpload(err error) bool {
-	_, isTemp := errors.AsType[*tasks.TempError](err)
+	_, isTemp := errors.AsType[*execution.TempError](err)
 	return !isTemp && (errors.Is(err, taskerr.ErrBlobNotFound) || errors.Is(err, taskerr.ErrBlobCorrupt))
 }
 

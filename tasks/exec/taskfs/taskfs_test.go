@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
@@ -17,7 +17,7 @@ func TestLostUploadGetsAHint(t *testing.T) {
 	}{
 		"deleted":        {fmt.Errorf("fetch: %w", taskerr.ErrBlobNotFound), true},
 		"damaged":        {fmt.Errorf("fetch: %w", taskerr.ErrBlobCorrupt), true},
-		"temporary file": {&tasks.TempError{Lost: true, Err: taskerr.ErrBlobNotFound}, false},
+		"temporary file": {&execution.TempError{Lost: true, Err: taskerr.ErrBlobNotFound}, false},
 		"broken link":    {errors.New("connection reset"), false},
 	} {
 		err := Failure("fetch the project", c.err)

@@ -15,10 +15,12 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/offered"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
@@ -39,7 +41,7 @@ type Config struct {
 	// Projects mounts a project at the path that it has on the submitter's host. If it is nil,
 	// tasks see the project only in their work directories.
 	Projects *Projects
-	// Follow opens a tree with a manifest while tasks.Attempt.Open is still downloading it. It may be nil.
+	// Follow opens a tree with a manifest while execution.Attempt.Open is still downloading it. It may be nil.
 	Follow func(ctx context.Context, tree string) (io.ReadCloser, error)
 	// HomeCaches preserves the caches in HOME for a project's next task. If it is nil, they are
 	// deleted with each task.
@@ -73,7 +75,7 @@ type Image interface {
 // outcome, and removes the directory. do gets a spec with the task's command, if it has one. The
 // spec's Dir is Task.Dir if that is set, and otherwise the work directory. In a project, it is the
 // subdirectory Project.Start.
-func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func Run(ctx context.Context, cfg *Config, a *execution.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := cfg.Layouts.Claim(ctx, needOf(a)); err != nil {
 		return unready(ctx, err)
 	}
@@ -89,7 +91,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 }
 
 // runClaimed implements Run for an attempt that has claimed its disk space.
-func runClaimed(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+func runClaimed(ctx context.Context, cfg *Config, a *execution.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if a.Task.Project != nil {
 		return runInProject(ctx, cfg, a, do)
 	}
@@ -151,7 +153,7 @@ func mayUseSpare(t *tasks.Task) bool { return !hasInputs(t) && leavesNoDirectory
 func leavesNoDirectory(t *tasks.Task) bool { return t.Checkpoint == nil && t.KeepFailed == 0 }
 
 // run fills the directory, calls do, and adds the outputs to its outcome.
-func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+func (d *Dir) run(ctx context.Context, a *execution.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if d.layout != nil {
 		defer func() {
 			d.Close() // Windows can't move an open directory
@@ -256,7 +258,7 @@ func unready(ctx context.Context, err error) tasks.Outcome {
 }
 
 // fill puts the inputs into the directory and returns the spec of a process in it.
-func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.Spec, error) {
+func (c *Config) fill(ctx context.Context, d *Dir, a *execution.Attempt) (*process.Spec, error) {
 	env, err := d.Env(a)
 	if err != nil {
 		return nil, err
@@ -328,7 +330,7 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 // CollectInto adds the task's outputs to the outcome of a program that ended by itself or was
 // stopped, but not killed. If the program succeeded but outputs are missing or incomplete, it turns
 // the outcome into a failure. If the program failed, its own failure is kept.
-func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+func (d *Dir) CollectInto(ctx context.Context, a *execution.Attempt, out *tasks.Outcome) {
 	d.hasFailed = kept.IsFailure(out.Code)
 	if a.Task.Project != nil && d.baseline == nil { // neither a setup nor a resident process returns changes
 		return
@@ -340,7 +342,7 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 	out.Temp = append(out.Temp, changes.Temp...)
 }
 
-func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect collectFunc) {
+func collectInto(ctx context.Context, a *execution.Attempt, out *tasks.Outcome, collect collectFunc) {
 	if !hasResults(a.Task, out.Code) {
 		return
 	}
@@ -378,7 +380,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		out.Code = failed.Code
 		out.Text = failed.Text
 		out.Cause = failed.Cause
-		out.Fault = tasks.Blame(failed.Code, true)
+		out.Fault = execution.Blame(failed.Code, true)
 	case len(got.Missing) > 0 || got.Incomplete:
 		out.Code = tasks.Failed
 		out.Text = got.Text()
@@ -400,7 +402,7 @@ func hasResults(t *tasks.Task, code tasks.Code) bool {
 	if t.Project != nil {
 		return code == tasks.OK || len(t.OutputsAlways) > 0 || appliesAlways(t, code)
 	}
-	return len(t.CollectedOutputs()) > 0
+	return len(outputs.Collected(t)) > 0
 }
 
 // withoutCode returns a copy of c with its Code cleared, or nil if no other field is set.
@@ -415,7 +417,7 @@ func withoutCode(c *tasks.Cause) *tasks.Cause {
 
 // untilKilled returns a context for collecting the files of a stopped attempt. It outlives ctx, and
 // ends when the attempt is killed.
-func untilKilled(ctx context.Context, a *tasks.Attempt) (context.Context, context.CancelFunc) {
+func untilKilled(ctx context.Context, a *execution.Attempt) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
 	kill := a.Kill // the goroutine may outlive the runner, after which the worker reuses a
@@ -431,13 +433,13 @@ func untilKilled(ctx context.Context, a *tasks.Attempt) (context.Context, contex
 
 // wantsSavedFiles reports whether the files of a stopped attempt should still be sent to the
 // submitter. Call it only after ctx has ended.
-func wantsSavedFiles(ctx context.Context, a *tasks.Attempt) bool {
+func wantsSavedFiles(ctx context.Context, a *execution.Attempt) bool {
 	return !isKilled(ctx, a) && process.Reason(ctx) != tasks.StopSuperfluous
 }
 
 // isKilled reports whether a stopped attempt has been killed, and so has no grace period left. Call
 // it only after ctx has ended.
-func isKilled(ctx context.Context, a *tasks.Attempt) bool {
+func isKilled(ctx context.Context, a *execution.Attempt) bool {
 	select {
 	case <-a.Kill:
 		return true

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -30,7 +31,7 @@ const maxQuietWait = 5 * time.Second
 //
 // In an overlay, d is the upper layer, so the copies don't include files that only the setup has
 // written. Those files reappear in every attempt, even if an earlier attempt deleted them.
-func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) RunAndCollect(ctx context.Context, a *execution.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	do := func() tasks.Outcome {
 		out := run()
 		if out.Code != tasks.OK {
@@ -135,7 +136,7 @@ type checkpointer struct {
 	// constant while the program runs
 	files     checkpointFiles
 	every     time.Duration
-	saver     tasks.CheckpointSaver
+	saver     execution.CheckpointSaver
 	results   *carrier
 	restored  snapshot      // the files at the start
 	ranBefore time.Duration // how long the task had run when the restored copy was saved
@@ -229,7 +230,7 @@ const (
 )
 
 // finish makes the last copy if another attempt may need it, and calls collect, which may turn out into a failure.
-func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context)) {
+func (c *checkpointer) finish(ctx context.Context, a *execution.Attempt, out *tasks.Outcome, collect func(context.Context)) {
 	finishing, cancel := untilKilled(ctx, a)
 	defer cancel()
 

@@ -13,13 +13,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // restore unpacks the first readable copy in Checkpoint.From into the directory. It returns how
 // long the task had run when that copy was saved.
-func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFiles) (ran time.Duration, err error) {
+func (d *Dir) restore(ctx context.Context, a *execution.Attempt, files checkpointFiles) (ran time.Duration, err error) {
 	for _, saved := range a.Task.Checkpoint.From {
 		err = d.restoreCopy(ctx, a, files, saved)
 		if errors.Is(err, taskerr.ErrBlobNotFound) || errors.Is(err, taskerr.ErrBlobCorrupt) || errors.Is(err, taskerr.ErrBlobDamaged) {
@@ -39,7 +40,7 @@ func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFil
 
 // restoreCopy restores one saved copy of the checkpoint. It changes nothing unless it can open all
 // of the copy's blobs.
-func (d *Dir) restoreCopy(ctx context.Context, a *tasks.Attempt, files checkpointFiles, saved tasks.CheckpointCopy) error {
+func (d *Dir) restoreCopy(ctx context.Context, a *execution.Attempt, files checkpointFiles, saved tasks.CheckpointCopy) error {
 	results := d.carrier.inheritable(saved.Results)
 
 	var blobs []io.Reader

@@ -14,12 +14,14 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// ResultSaver is a tasks.CheckpointSaver that also stores the task's results so far
+// ResultSaver is a execution.CheckpointSaver that also stores the task's results so far
 // (tasks.CheckpointResults) with each copy.
 type ResultSaver interface {
 	// SaveWithResults saves a copy as Save does, and calls results after it has read r. Only
@@ -94,8 +96,8 @@ func (o *ownFiles) setUnfinished(name string) {
 	o.unfinished = append(o.unfinished, name)
 }
 
-func newCarrier(a *tasks.Attempt) *carrier {
-	c := &carrier{work: a.Task.Checkpoint.Work, patterns: a.Task.CollectedOutputs()}
+func newCarrier(a *execution.Attempt) *carrier {
+	c := &carrier{work: a.Task.Checkpoint.Work, patterns: outputs.Collected(a.Task)}
 	c.saver, _ = a.Checkpoints.(ResultSaver)
 	c.saves = c.saver != nil && c.work != ""
 	return c

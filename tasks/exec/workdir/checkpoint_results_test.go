@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/checkpointtest"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -78,7 +79,7 @@ func (r *relay) attempt(end tasks.Outcome, do func(*savingProgram)) tasks.Outcom
 	task := r.task
 	task.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}, Every: time.Minute, From: r.from, Work: r.work}
 
-	a := &tasks.Attempt{Task: &task, Checkpoints: r}
+	a := &execution.Attempt{Task: &task, Checkpoints: r}
 	a.Open = func(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(slices.Concat(c.Inline, r.blobs[c.Blob]))), nil
 	}

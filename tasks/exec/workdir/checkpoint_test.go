@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/checkpointtest"
 )
 
@@ -26,7 +27,7 @@ type savingProgram struct {
 func runSaving(t *testing.T, saver *checkpointtest.Saver, task tasks.Task, path string, do func(*savingProgram)) {
 	synctest.Test(t, func(t *testing.T) {
 		task.Checkpoint = &tasks.Checkpoint{Paths: []string{path}, Every: time.Minute}
-		a := &tasks.Attempt{Task: &task}
+		a := &execution.Attempt{Task: &task}
 		saver.Attach(a)
 
 		out := workdir.Run(t.Context(), &workdir.Config{Root: t.TempDir()}, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
@@ -183,7 +184,7 @@ func TestLinkWithoutUsableTargetReplacesNoCheckpoint(t *testing.T) {
 
 // doubtingSaver belongs to a worker that may run a program again after its success.
 type doubtingSaver struct {
-	tasks.CheckpointSaver
+	execution.CheckpointSaver
 	doubts bool
 }
 
@@ -191,7 +192,7 @@ func (s doubtingSaver) DoubtsSuccess(time.Time) bool { return s.doubts }
 
 func TestOnlyDoubtedSuccessGetsLastCopy(t *testing.T) {
 	for doubts, want := range map[bool]string{true: "state=half", false: ""} {
-		a := &tasks.Attempt{Task: &tasks.Task{Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}}}}
+		a := &execution.Attempt{Task: &tasks.Task{Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}}}}
 		saver := &checkpointtest.Saver{}
 		saver.Attach(a)
 		a.Checkpoints = doubtingSaver{a.Checkpoints, doubts}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/account"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/shortcut"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
@@ -72,7 +73,7 @@ func (d *Dir) account() string {
 //   - the task's own variables, which replace all others.
 //
 // A task variable whose name begins with SCAGENT_ causes an error with the code BadInput.
-func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
+func (d *Dir) Env(a *execution.Attempt) ([]string, error) {
 	home, err := d.homeOf(a.Task)
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 
 // CallEnv returns the variables that a long-running process (Resident) must set anew for each
 // function call. They are a subset of Env.
-func CallEnv(a *tasks.Attempt) ([]string, error) {
+func CallEnv(a *execution.Attempt) ([]string, error) {
 	env := Marks(a)
 	setAttemptVariables(a, func(name, value string) {
 		if _, own := a.Task.Env[name]; !own {
@@ -134,7 +135,7 @@ func CallEnv(a *tasks.Attempt) ([]string, error) {
 }
 
 // setAttemptVariables sets the variables that describe an attempt, except for its marks.
-func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
+func setAttemptVariables(a *execution.Attempt, set func(name, value string)) {
 	set("SCAGENT_RUN_ID", a.Run.String())
 	set("SCAGENT_NODE", a.Node)
 	if n := a.Task.Notes; n[taskmeta.ReuseKey] == "" || n[taskmeta.ArrayIndex] != "" { // a reuse key doesn't cover the task's position in a list
@@ -181,7 +182,7 @@ func (d *Dir) setWindowsVariables(home string, set func(name, value string)) {
 
 // Marks returns the two entries of Env that only the processes of this attempt have, for
 // process.Spec.Marks.
-func Marks(a *tasks.Attempt) []string {
+func Marks(a *execution.Attempt) []string {
 	return []string{
 		taskIDName + "=" + a.ID.String(),
 		"SCAGENT_ATTEMPT=" + strconv.FormatUint(uint64(a.N), 10),

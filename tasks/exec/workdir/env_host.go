@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // HostEnv returns c.Env as NAME=VALUE entries, omitting variables whose value is a path that the
@@ -27,7 +27,7 @@ func (c *Config) HostEnv() (env []string) {
 }
 
 // withHostEnv lays HostEnv over the defaults in env. It omits the variables that the task or its resources set.
-func (c *Config) withHostEnv(env []string, a *tasks.Attempt) []string {
+func (c *Config) withHostEnv(env []string, a *execution.Attempt) []string {
 	if len(c.Env) == 0 { // sorting allocates even then
 		return env
 	}

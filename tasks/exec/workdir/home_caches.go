@@ -14,8 +14,10 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // HomeCaches preserves the caches that tools create in HOME, such as ~/.cache, from one task of a
@@ -76,7 +78,7 @@ func (c *HomeCaches) Close() {
 
 // holdCaches returns the entries for an attempt in a project. It returns nil after an error, because a task
 // works without caches too.
-func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *homecache.Held {
+func (c *Config) holdCaches(ctx context.Context, a *execution.Attempt) *homecache.Held {
 	if c.HomeCaches == nil {
 		return nil
 	}
@@ -105,7 +107,7 @@ func acquireEmpty(ctx context.Context, c *dircache.Cache, key, label string) (*d
 
 // keyOfCaches returns the key of the project's entry. It stays the same when the project's image is
 // rebuilt, as a build directory does on the user's host.
-func (c *Config) keyOfCaches(a *tasks.Attempt) string {
+func (c *Config) keyOfCaches(a *execution.Attempt) string {
 	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path), func(i *tasks.Image) string { return i.Name })
 }
 
@@ -121,12 +123,12 @@ func identifyAcrossProjects(i *tasks.Image) string {
 
 // OwnerOf identifies the owner of an attempt's job in cache keys. A job's record may have no owner,
 // and its master and submitter then stand in for one.
-func OwnerOf(a *tasks.Attempt) string { return cmp.Or(a.Task.Owner, a.CallerID+" "+a.Task.By) }
+func OwnerOf(a *execution.Attempt) string { return cmp.Or(a.Task.Owner, a.CallerID+" "+a.Task.By) }
 
 // keyOfOwner returns the cache key of one of the job owner's entries. scope says which one. The key
 // also differs for each image, whose compiled files may not work elsewhere, and for each -run-as
 // user.
-func (c *Config) keyOfOwner(a *tasks.Attempt, scope string, identify func(*tasks.Image) string) string {
+func (c *Config) keyOfOwner(a *execution.Attempt, scope string, identify func(*tasks.Image) string) string {
 	t := a.Task
 
 	h := sha256.New()
@@ -145,7 +147,7 @@ func labelOfCaches(t *tasks.Task, label string) string {
 	if t.Image != nil {
 		label += ", " + t.Image.Name
 	}
-	return tasks.Shorten(tasks.Line(label), 200)
+	return phrase.Shorten(phrase.Line(label), 200)
 }
 
 // heldCachesKey is the context key for a *homecache.Held. The context carries it through Environments

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
@@ -55,7 +56,7 @@ func (d *Dir) isPrepared(name string) bool {
 // keepKernels lets the kernels that a task compiles outlast it. A project has its own, and an
 // owner's other tasks have an entry for each GPU. The caller must call release after the
 // task's programs have ended.
-func (d *Dir) keepKernels(ctx context.Context, a *tasks.Attempt, s *process.Spec) (release func()) {
+func (d *Dir) keepKernels(ctx context.Context, a *execution.Attempt, s *process.Spec) (release func()) {
 	dir, release := d.holdKernels(ctx, a)
 	if dir == "" {
 		return release
@@ -82,7 +83,7 @@ func (d *Dir) keepKernels(ctx context.Context, a *tasks.Attempt, s *process.Spec
 }
 
 // holdKernels returns the directory for an attempt's kernels, or "" if they aren't kept.
-func (d *Dir) holdKernels(ctx context.Context, a *tasks.Attempt) (dir string, release func()) {
+func (d *Dir) holdKernels(ctx context.Context, a *execution.Attempt) (dir string, release func()) {
 	nothing := func() {}
 	if d.isOfSetup() { // its files must be self-contained
 		return "", nothing

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // dropLinksIntoHome fails a task that returns a symbolic link in place of files that stay behind in
@@ -31,7 +31,7 @@ func (p *projectCollector) dropLinksIntoHome() {
 		}
 
 		p.lose("%q is a symbolic link into the task's home directory, which stays on the worker; "+
-			"hint: copy the files instead, for example with cp -RL", tasks.Shorten(it.name, 80))
+			"hint: copy the files instead, for example with cp -RL", phrase.Shorten(it.name, 80))
 		return true
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -44,7 +45,7 @@ type layout struct {
 
 // takeLayout waits until an attempt may write its inputs, and returns the
 // attempt's layout, which may be nil. v may be nil. The caller must call end or abandon.
-func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*layout, error) {
+func (c *Config) takeLayout(ctx context.Context, a *execution.Attempt, v *View) (*layout, error) {
 	view := cmp.Or(v, &View{})
 	if hasFiles := hasInputs(a.Task) || len(view.Below) > 0; !hasFiles || view.Keep { // a setup doesn't queue, because other attempts may be waiting for it
 		c.Layouts.Written(a)
@@ -80,7 +81,7 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 }
 
 // makePlan lists the inputs of an attempt. It returns nil if they cannot be laid out.
-func (l *layout) makePlan(ctx context.Context, c *Config, job laidout.Job, a *tasks.Attempt, v *View) (*laidout.Plan, error) {
+func (l *layout) makePlan(ctx context.Context, c *Config, job laidout.Job, a *execution.Attempt, v *View) (*laidout.Plan, error) {
 	view := cmp.Or(v, &View{})
 
 	var source io.ReadCloser
@@ -271,7 +272,7 @@ func (l *layout) filled() {
 }
 
 // useAgain notes that a further attempt runs in the directory.
-func (l *layout) useAgain(ctx context.Context, a *tasks.Attempt) {
+func (l *layout) useAgain(ctx context.Context, a *execution.Attempt) {
 	if l != nil {
 		l.pass.UseAgain(ctx, a)
 	}
@@ -344,7 +345,7 @@ func (l *layout) closeSource() {
 // end returns the directory to the cache if its programs ended by themselves and Task.KeepFailed
 // doesn't apply. It then returns the names that the programs wrote. Otherwise it abandons the
 // directory.
-func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) (traces []string) {
+func (l *layout) end(ctx context.Context, a *execution.Attempt, out tasks.Outcome) (traces []string) {
 	l.closeSource()
 
 	switch {

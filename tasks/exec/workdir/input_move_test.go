@@ -11,6 +11,7 @@ import (
 	"testing/iotest"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // movable is content with a MoveTo method, which moves nothing if fixed is set.
@@ -33,7 +34,7 @@ func (m *movable) Surrender(path string) (bool, error) { return true, os.Rename(
 
 // moving makes an attempt whose blobs are files; those whose names begin with
 // "stays" cannot be moved.
-func moving(t *testing.T, task *tasks.Task) *tasks.Attempt {
+func moving(t *testing.T, task *tasks.Task) *execution.Attempt {
 	dir := t.TempDir()
 	a := attempt(task, nil)
 	a.Open = func(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {

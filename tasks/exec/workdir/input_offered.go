@@ -7,11 +7,12 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/offered"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // runWithOfferedInput calls do, after giving s the standard input that the task's submitter offers. If
 // it offers none to this worker, s keeps its unreadable input.
-func (d *Dir) runWithOfferedInput(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func (d *Dir) runWithOfferedInput(ctx context.Context, a *execution.Attempt, s *process.Spec, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	name := programs.OfferedInput(a.Task)
 	if name == "" || d.cfg.Submitters == nil {
 		return do(d, s)

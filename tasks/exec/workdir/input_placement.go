@@ -21,10 +21,12 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // defaultMode is the mode of a file whose input has none.
@@ -40,7 +42,7 @@ const defaultMode = 0o644
 // inside the directory, which need not exist. Links in the tree or in a project may lead anywhere.
 //
 // The error is a *process.Error, or the cause of ctx if that has ended.
-func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
+func (d *Dir) Place(ctx context.Context, a *execution.Attempt) error {
 	defer d.layout.filled()
 
 	root, err := d.open()
@@ -115,7 +117,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		case fs.ModeSymlink:
 			links = append(links, in)
 		default:
-			err = process.BadInput("input %q has mode %s: expected a file, a directory or a symbolic link", tasks.Shorten(in.Name, 80), mode)
+			err = process.BadInput("input %q has mode %s: expected a file, a directory or a symbolic link", phrase.Shorten(in.Name, 80), mode)
 		}
 		if err != nil {
 			return err
@@ -150,7 +152,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 func hasInputs(t *tasks.Task) bool { return len(t.Inputs) > 0 || t.Tree != nil }
 
 // unpack unpacks the task's tree.
-func (d *Dir) unpack(ctx context.Context, a *tasks.Attempt, u *filetree.Unpacker) error {
+func (d *Dir) unpack(ctx context.Context, a *execution.Attempt, u *filetree.Unpacker) error {
 	defer d.layout.closeSource()
 
 	d.layout.eachPresent(u.Each)
@@ -190,7 +192,7 @@ func treeError(err error) error {
 }
 
 // openContent opens the content of a task. what describes the content in an error text.
-func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what string) (io.ReadCloser, error) {
+func openContent(ctx context.Context, a *execution.Attempt, c *tasks.Content, what string) (io.ReadCloser, error) {
 	if c.Blob == "" {
 		return io.NopCloser(bytes.NewReader(c.Inline)), nil
 	}
@@ -205,10 +207,10 @@ func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what s
 // that the task specifies. Without either, it returns nil, or an unreadable file if the submitter
 // has input that it didn't send. The caller must close the result if it is an io.Closer.
 // An error is a *process.Error, or the cause of ctx if that has ended.
-func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
+func Stdin(ctx context.Context, a *execution.Attempt) (io.Reader, error) {
 	c := a.Task.Stdin
 	if a.Task.StdinStream != "" {
-		c = &tasks.Content{Blob: a.Task.StdinStream, Size: tasks.StreamSize}
+		c = &tasks.Content{Blob: a.Task.StdinStream, Size: execution.StreamSize}
 	}
 
 	if a.Stdin == nil && c == nil && programs.HasUnsentInput(a.Task) {
@@ -230,7 +232,7 @@ func putDir(root *os.Root, name string, in *tasks.Input) error {
 	case name == tmpName:
 		return placeError(name, fs.ErrExist)
 	case in.Len() > 0:
-		return process.BadInput("input %q is a directory, so it can't have content", tasks.Shorten(name, 80))
+		return process.BadInput("input %q is a directory, so it can't have content", phrase.Shorten(name, 80))
 	}
 	return placeError(name, filetree.MkdirAll(root, name))
 }
@@ -242,7 +244,7 @@ func putLinks(root *os.Root, links []*tasks.Input) error {
 		name := path.Clean(in.Name)
 		target := string(in.Inline)
 		if !leadsInside(name, target) {
-			return process.BadInput("input %q is a symbolic link to %.80q, which is outside the work directory", tasks.Shorten(name, 80), target)
+			return process.BadInput("input %q is a symbolic link to %.80q, which is outside the work directory", phrase.Shorten(name, 80), target)
 		}
 
 		err := filetree.MkdirAll(root, path.Dir(name))
@@ -256,7 +258,7 @@ func putLinks(root *os.Root, links []*tasks.Input) error {
 
 	for _, in := range links {
 		if _, err := root.Stat(filepath.FromSlash(path.Clean(in.Name))); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return process.BadInput("input %q is a symbolic link that is broken or points outside the work directory", tasks.Shorten(in.Name, 80))
+			return process.BadInput("input %q is a symbolic link that is broken or points outside the work directory", phrase.Shorten(in.Name, 80))
 		}
 	}
 	return nil
@@ -269,7 +271,7 @@ func leadsInside(name, target string) bool {
 }
 
 // putFile makes a file. The name must be free.
-func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, in *tasks.Input) error {
+func (d *Dir) putFile(ctx context.Context, a *execution.Attempt, root *os.Root, in *tasks.Input) error {
 	name := path.Clean(in.Name)
 	what := fmt.Sprintf("input %q", name)
 	from, err := openContent(ctx, a, &in.Content, what)
@@ -320,7 +322,7 @@ func (d *Dir) linkValue(root *os.Root, name string, from io.Reader) bool {
 // does nothing if the content isn't cached.
 func label(content io.Reader, name string) {
 	if cached, ok := content.(interface{ SetLabel(string) }); ok {
-		cached.SetLabel(tasks.Shorten(name, 80))
+		cached.SetLabel(phrase.Shorten(name, 80))
 	}
 }
 
@@ -413,7 +415,7 @@ func settle(root *os.Root, arriving, name string, mode fs.FileMode) (int64, erro
 // notOnThisSystem returns the error for an input name that this operating system can't store, but
 // that a worker with another system might accept.
 func notOnThisSystem(name, why string) error {
-	text := fmt.Sprintf("input %q: this worker (%s) %s; hint: rename it with -in FILE:NAME", tasks.Shorten(name, 80), runtime.GOOS, why)
+	text := fmt.Sprintf("input %q: this worker (%s) %s; hint: rename it with -in FILE:NAME", phrase.Shorten(name, 80), runtime.GOOS, why)
 	return &process.Error{Code: tasks.BadInput, Fault: tasks.FaultStart, Text: text}
 }
 
@@ -435,9 +437,9 @@ func placeError(name string, err error) error {
 	case errors.Is(err, filetree.ErrName):
 		return notOnThisSystem(name, "doesn't allow that name")
 	case errors.Is(err, syscall.EILSEQ), errors.Is(err, syscall.EINVAL):
-		return process.BadInput("input %q: this worker (%s) can't store a file with that name", tasks.Shorten(name, 80), runtime.GOOS)
+		return process.BadInput("input %q: this worker (%s) can't store a file with that name", phrase.Shorten(name, 80), runtime.GOOS)
 	case errors.Is(err, syscall.ENAMETOOLONG):
-		return process.BadInput("input %q: the name is too long for this worker", tasks.Shorten(name, 80))
+		return process.BadInput("input %q: the name is too long for this worker", phrase.Shorten(name, 80))
 	}
-	return internal(fmt.Sprintf("input %q", tasks.Shorten(name, 80)), err)
+	return internal(fmt.Sprintf("input %q", phrase.Shorten(name, 80)), err)
 }

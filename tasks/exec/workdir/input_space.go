@@ -5,13 +5,14 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // minClaimedBlob is the size below which a download needs no claim on the disk.
 const minClaimedBlob = 48 << 10
 
 // needOf returns the disk space that an attempt needs for downloading its inputs and copying them.
-func needOf(a *tasks.Attempt) laidout.Need {
+func needOf(a *execution.Attempt) laidout.Need {
 	t := a.Task
 	need := laidout.Need{Attempt: a, CopyBytes: inputBytes(t), MustStay: mustStay(a)}
 
@@ -34,7 +35,7 @@ func needOf(a *tasks.Attempt) laidout.Need {
 
 // mustStay reports whether an attempt can't go back to its master. One that reads live input would
 // lose a part of it, and a git task treats each failure as that of its clone.
-func mustStay(a *tasks.Attempt) bool { return a.Postpone == nil || a.Task.URL != "" }
+func mustStay(a *execution.Attempt) bool { return a.Postpone == nil || a.Task.URL != "" }
 
 // inputBytes returns the size of the inputs of a task.
 func inputBytes(t *tasks.Task) (bytes int64) {
@@ -59,7 +60,7 @@ func handedBack(why error) tasks.Outcome {
 
 // isCrowdedOut reports whether an attempt has filled the disk before its program started, and may
 // fit once the other attempts have ended.
-func (c *Config) isCrowdedOut(a *tasks.Attempt, out *tasks.Outcome) bool {
+func (c *Config) isCrowdedOut(a *execution.Attempt, out *tasks.Outcome) bool {
 	wasFull := out.Fault == tasks.FaultStart && out.Cause.Is(tasks.CauseDiskFull)
 	return wasFull && !mustStay(a) && c.Layouts.IsShared(a)
 }

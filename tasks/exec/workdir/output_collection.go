@@ -18,7 +18,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // MaxOutputs limits the number of files and links that one attempt may return. The same limit
@@ -102,7 +104,7 @@ func (c *Collected) Text() string {
 //
 // The error is a *process.Error, or the cause of ctx if that has ended. Even after an error,
 // Collect returns the files that it has collected so far.
-func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
+func (d *Dir) Collect(ctx context.Context, a *execution.Attempt) (Collected, error) {
 	if err := d.leaveOverlay(ctx, a.Task); err != nil {
 		return Collected{}, err
 	}
@@ -181,7 +183,7 @@ func (c *collector) findAll(patterns []string) error {
 // collector finds files and then hands them to the attempt.
 type collector struct {
 	ctx  context.Context
-	a    *tasks.Attempt
+	a    *execution.Attempt
 	dir  *Dir
 	root *os.Root
 
@@ -289,11 +291,11 @@ func (c *collector) keepReturned() error {
 		default:
 			err := c.keepFile(&out, i, c.a.Keep)
 			if err == errOtherUser {
-				c.lose("skipped output %q: it belongs to another user", tasks.Shorten(it.name, 80))
+				c.lose("skipped output %q: it belongs to another user", phrase.Shorten(it.name, 80))
 				continue
 			}
 			if err != nil {
-				return internal(fmt.Sprintf("output %q", tasks.Shorten(it.name, 80)), err)
+				return internal(fmt.Sprintf("output %q", phrase.Shorten(it.name, 80)), err)
 			}
 		}
 		c.out.Files = append(c.out.Files, out)

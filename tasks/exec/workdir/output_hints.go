@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/mask"
 )
 
@@ -20,14 +22,14 @@ import (
 // a result was still being written, or the task wrote outside its project. It also records that a
 // failed task used a program from the real home directory, and which variables the task lacked. It
 // leaves the outcome's Text unchanged, because commands would print it for every task.
-func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) RunAndExplain(ctx context.Context, a *execution.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	out := d.runAndFindUnfinished(a.Task, s, func() tasks.Outcome { return d.runAndFindMissing(ctx, a, s, do) })
 	d.noteProgramInHome(&out, a.Task, s)
 	d.NoteMissingVariables(&out)
 	return out
 }
 
-func (d *Dir) runAndFindMissing(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) runAndFindMissing(ctx context.Context, a *execution.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	t := a.Task
 	if t.Project != nil {
 		return d.runAndFindStrays(t, s, func() tasks.Outcome { return d.RunAndCollect(ctx, a, s, do) })
@@ -35,7 +37,7 @@ func (d *Dir) runAndFindMissing(ctx context.Context, a *tasks.Attempt, s *proces
 	if !d.receivesResults(t) {
 		return d.RunAndCollect(ctx, a, s, do)
 	}
-	if len(t.CollectedOutputs()) > 0 {
+	if len(outputs.Collected(t)) > 0 {
 		return d.runWithOutputs(ctx, a, s, do)
 	}
 
@@ -91,7 +93,7 @@ func (d *Dir) isInLowerLayer(s *process.Spec, name string) bool {
 
 // runWithOutputs runs a task that declares outputs, and collects them. If the task fails and
 // complains about a missing output directory, it sets Cause.MissingOutputDir.
-func (d *Dir) runWithOutputs(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) runWithOutputs(ctx context.Context, a *execution.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	if s.Stderr == nil || a.Task.Entrypoint { // such a program runs in the image's WORKDIR
 		return d.RunAndCollect(ctx, a, s, do)
 	}
@@ -121,7 +123,7 @@ func (d *Dir) missingOutputDir(t *tasks.Task, s *process.Spec, stderr string) st
 		return ""
 	}
 
-	for _, pattern := range t.CollectedOutputs() {
+	for _, pattern := range outputs.Collected(t) {
 		dir := mentionedDir(pattern, stderr)
 		if dir == "" {
 			continue

@@ -11,12 +11,13 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // causeAfter returns the cause of a task whose program makes files, writes to standard error, and ends with out.
 func causeAfter(t *testing.T, task tasks.Task, files, stderr string, out tasks.Outcome) tasks.Cause {
 	task.Kind = tasks.Command
-	a := &tasks.Attempt{Task: &task, Stderr: io.Discard}
+	a := &execution.Attempt{Task: &task, Stderr: io.Discard}
 
 	return Run(t.Context(), &Config{Root: t.TempDir()}, a, func(d *Dir, s *process.Spec) tasks.Outcome {
 		for name := range strings.FieldsSeq(files) {

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // apartBytes is the size from which a file is returned as a separate output instead of inside the
@@ -42,7 +43,7 @@ func (c *collector) pack() error {
 			return context.Cause(c.ctx)
 		}
 		if err := p.add(&c.items[i], i); err != nil {
-			return internal(fmt.Sprintf("output %q", tasks.Shorten(c.items[i].name, 80)), err)
+			return internal(fmt.Sprintf("output %q", phrase.Shorten(c.items[i].name, 80)), err)
 		}
 	}
 
@@ -80,7 +81,7 @@ func (c *collector) packNotes(w *filetree.Writer) {
 		w.NotePartial()
 	}
 	if c.out.unnoted > 0 {
-		w.Note(fmt.Sprintf("skipped %d more %s", c.out.unnoted, tasks.Plural(c.out.unnoted, "output", "outputs")))
+		w.Note(fmt.Sprintf("skipped %d more %s", c.out.unnoted, phrase.Plural(c.out.unnoted, "output", "outputs")))
 	}
 }
 
@@ -138,7 +139,7 @@ func (p *treePacker) addFile(e *filetree.Entry, i int) error {
 	case !st.Mode().IsRegular():
 		return errChanged
 	case !taskfs.OwnedBy(st, p.dir.user):
-		p.lose("skipped output %q: it belongs to another user", tasks.Shorten(e.Name, 80))
+		p.lose("skipped output %q: it belongs to another user", phrase.Shorten(e.Name, 80))
 		return nil
 	}
 
@@ -172,7 +173,7 @@ func (p *treePacker) addFile(e *filetree.Entry, i int) error {
 
 	changed, err := p.w.File(e, f)
 	if changed {
-		p.lose("output %q shrank while it was being collected, so it is padded with zeros", tasks.Shorten(e.Name, 80))
+		p.lose("output %q shrank while it was being collected, so it is padded with zeros", phrase.Shorten(e.Name, 80))
 	}
 	return err
 }

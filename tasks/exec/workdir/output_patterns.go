@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // item is a file, directory or link that is an output.
@@ -71,7 +72,7 @@ func (c *collector) listCandidates(dir string) ([]fs.DirEntry, error) {
 }
 
 func (c *collector) loseUnreadable(name string) {
-	c.lose("can't read output %q", tasks.Shorten(name, 80))
+	c.lose("can't read output %q", phrase.Shorten(name, 80))
 }
 
 func (c *collector) stat(name string) (fs.FileInfo, error) {
@@ -147,7 +148,7 @@ func (c *collector) addItem(it item) error {
 		it.mode |= fs.ModePerm
 		it.target = c.target(it.name)
 	default:
-		c.note("skipped output %q: it isn't a regular file", tasks.Shorten(it.name, 80))
+		c.note("skipped output %q: it isn't a regular file", phrase.Shorten(it.name, 80))
 		return nil
 	}
 
@@ -156,7 +157,7 @@ func (c *collector) addItem(it item) error {
 		return nil
 	}
 	if it.mode.Type() == fs.ModeSymlink && it.target == "" {
-		c.note("skipped output %q: it is a symbolic link that is broken or points outside the work directory", tasks.Shorten(it.name, 80))
+		c.note("skipped output %q: it is a symbolic link that is broken or points outside the work directory", phrase.Shorten(it.name, 80))
 		return nil
 	}
 

@@ -12,9 +12,9 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // taskDirCopier copies outputs to the work directory from the directory in which the program ran.
@@ -108,7 +108,7 @@ func (b *taskDirCopier) leaveOut(name, why string) {
 	if why == irregular {
 		note = b.note
 	}
-	note("skipped output %q: %s", tasks.Shorten(name, 80), why)
+	note("skipped output %q: %s", phrase.Shorten(name, 80), why)
 
 	if b.out.explained == nil {
 		b.out.explained = map[string]bool{}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // isComplete reports whether no output found so far is missing or incomplete, so that the attempt
@@ -54,7 +55,7 @@ func (c *collector) keepTemp() error {
 				out.ModTime = st.ModTime()
 			}
 			if err := c.keepFile(&out, len(c.items)+i, c.a.KeepTemp); err != nil {
-				return cmp.Or(context.Cause(c.ctx), internal(fmt.Sprintf("output %q", tasks.Shorten(it.name, 80)), err))
+				return cmp.Or(context.Cause(c.ctx), internal(fmt.Sprintf("output %q", phrase.Shorten(it.name, 80)), err))
 			}
 		}
 		c.out.Temp = append(c.out.Temp, out)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -88,7 +89,7 @@ func isResult(t *tasks.Task, name string) bool {
 	}
 
 	returnsAll := t.Project != nil && len(t.Outputs) == 0
-	return returnsAll || slices.ContainsFunc(t.CollectedOutputs(), func(pattern string) bool { return filetree.Selects(pattern, name) })
+	return returnsAll || slices.ContainsFunc(outputs.Collected(t), func(pattern string) bool { return filetree.Selects(pattern, name) })
 }
 
 func liesInCache(top, name string) bool {

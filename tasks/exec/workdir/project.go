@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/mountpoint"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -19,7 +20,7 @@ import (
 
 // runInProject implements Run for a task with a Project. If this worker can't mount the project at
 // the submitter's path, later steps get a copy of the task in which Project.Path is empty.
-func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runInProject(ctx context.Context, cfg *Config, a *execution.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	return cfg.Projects.CheckPath(ctx, a.Task, func(ctx context.Context, isShown bool) tasks.Outcome {
 		ctx, err := cfg.checkOutside(ctx, a.Task, isShown)
 		if err != nil {
@@ -44,7 +45,7 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		defer kept.Of(ctx, a).CleanUp(caches.Release)
 		ctx = context.WithValue(ctx, heldCachesKey{}, caches)
 
-		return cfg.withCacheDirs(ctx, a, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		return cfg.withCacheDirs(ctx, a, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			return runWithTimes(ctx, cfg, a, isShown, do)
 		})
 	})
@@ -52,7 +53,7 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 
 // runWithTimes chooses the attempt's directory, and runs it there. It plans the file times last, so that
 // they cover whatever another task built while this one waited.
-func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bool, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runWithTimes(ctx context.Context, cfg *Config, a *execution.Attempt, isShown bool, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	caches := heldCachesOf(ctx)
 	run := func(view View) tasks.Outcome {
 		ctx, endTimes := cfg.beginTimes(ctx, a, caches)
@@ -74,7 +75,7 @@ func runWithTimes(ctx context.Context, cfg *Config, a *tasks.Attempt, isShown bo
 	return run(View{Sub: ProjectName, Shown: caches.Home()})
 }
 
-func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {
+func forProject(a *execution.Attempt, isShown bool) *execution.Attempt {
 	t := *a.Task
 	t.PackOutputs = true
 	if !isShown {

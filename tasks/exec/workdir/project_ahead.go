@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"golang.org/x/sync/errgroup"
@@ -31,7 +32,7 @@ const (
 
 // holdProject downloads an attempt's project, and keeps it in the cache until release is called. It is
 // needed again when the attempt ends, and the master may be unreachable by then.
-func (c *Config) holdProject(ctx context.Context, a *tasks.Attempt, isShown bool) (release func(), err error) {
+func (c *Config) holdProject(ctx context.Context, a *execution.Attempt, isShown bool) (release func(), err error) {
 	// Other attempts wouldn't get the directory, or might find a better one.
 	mayUseDirectory := c.Follow != nil && isShown && !hasEnvironment(a.Task) && a.Task.Callee == nil
 	if parts := partsOf(a.Task); !mayUseDirectory || len(parts) != 1 || !filetree.IsTreeName(parts[0].Blob) || !c.Projects.isFirstUse(c.keyOfCaches(a)) {
@@ -57,7 +58,7 @@ func (c *Config) holdProject(ctx context.Context, a *tasks.Attempt, isShown bool
 }
 
 // holdSentTrees downloads the parts of an attempt's project, its other trees and its loose files.
-func holdSentTrees(ctx context.Context, a *tasks.Attempt) (release func(), err error) {
+func holdSentTrees(ctx context.Context, a *execution.Attempt) (release func(), err error) {
 	contents := partsOf(a.Task)
 	for _, layer := range sentLayers(a.Task) {
 		if layer.Tree != nil {
@@ -116,7 +117,7 @@ func (ps *Projects) isFirstUse(key string) bool {
 
 // withArrivingProject returns a copy of the attempt, for the same owner, whose only input is the
 // project. It reads that while it is being downloaded.
-func (c *Config) withArrivingProject(a *tasks.Attempt) *tasks.Attempt {
+func (c *Config) withArrivingProject(a *execution.Attempt) *execution.Attempt {
 	t := a.Task
 	parts := slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !project.IsPart(in) })
 
@@ -128,7 +129,7 @@ func (c *Config) withArrivingProject(a *tasks.Attempt) *tasks.Attempt {
 
 // layOut unpacks an attempt's inputs into a directory, and leaves it idle in Config.Layouts, ready
 // to be reused. It does nothing if that cache wouldn't keep the directory.
-func (c *Config) layOut(ctx context.Context, a *tasks.Attempt) error {
+func (c *Config) layOut(ctx context.Context, a *execution.Attempt) error {
 	view := View{Sub: ProjectName, isAhead: true}
 	d, err := createView(c, a, view, nil)
 	if err != nil {

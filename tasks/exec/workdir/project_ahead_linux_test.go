@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -25,7 +26,7 @@ func contentsOfPart(number int) string { return strings.Repeat(fmt.Sprint(number
 
 // slowAttempt returns an attempt whose project has the files 0 to 2. File N arrives after N minutes.
 // It sets cfg.Follow.
-func slowAttempt(t *testing.T, cfg *Config) *tasks.Attempt {
+func slowAttempt(t *testing.T, cfg *Config) *execution.Attempt {
 	dir := t.TempDir()
 	w := filetree.NewManifestWriter()
 	arrival := map[string]time.Time{}
@@ -57,7 +58,7 @@ func slowAttempt(t *testing.T, cfg *Config) *tasks.Attempt {
 	}
 
 	part := tasks.Input{Name: project.PartName(0), Content: tasks.Content{Blob: filetree.TreeNameOf(encoded), Size: m.Size}}
-	a := &tasks.Attempt{Task: &tasks.Task{Added: tasks.Added{Project: &tasks.Project{}}, Inputs: []tasks.Input{part}}}
+	a := &execution.Attempt{Task: &tasks.Task{Added: tasks.Added{Project: &tasks.Project{}}, Inputs: []tasks.Input{part}}}
 	a.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
 		time.Sleep(time.Until(arrival[m.Members[2].Hash]))
 		return cfg.Follow(ctx, c.Blob)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // dropAnnexedFiles fails a task that has moved a file into the store of git-annex, as "git annex add"
@@ -21,7 +21,7 @@ func (p *projectCollector) dropAnnexedFiles() {
 		}
 
 		p.lose("the task has moved %q into the store of git-annex, which stays on the worker; "+
-			"hint: run git annex in your own directory instead", tasks.Shorten(it.name, 80))
+			"hint: run git annex in your own directory instead", phrase.Shorten(it.name, 80))
 		return true
 	})
 }

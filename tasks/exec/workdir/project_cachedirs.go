@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
@@ -53,7 +55,7 @@ func (c cacheDir) move(from, to *os.Root) error {
 type cacheDirsKey struct{}
 
 // keysOfCacheDirs returns the cache key of each of the attempt's Project.CacheDirs.
-func (c *Config) keysOfCacheDirs(a *tasks.Attempt) (keys []string) {
+func (c *Config) keysOfCacheDirs(a *execution.Attempt) (keys []string) {
 	for _, name := range a.Task.Project.CacheDirs {
 		keys = append(keys, fmt.Sprintf("%.16x", sha256.Sum256([]byte(c.keyOfCaches(a)+name))))
 	}
@@ -62,7 +64,7 @@ func (c *Config) keysOfCacheDirs(a *tasks.Attempt) (keys []string) {
 
 // withCacheDirs calls run once it is the attempt's turn with its cache directories, unless it
 // postpones the attempt. The context of run carries the directories.
-func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(context.Context, *tasks.Attempt) tasks.Outcome) tasks.Outcome {
+func (c *Config) withCacheDirs(ctx context.Context, a *execution.Attempt, run func(context.Context, *execution.Attempt) tasks.Outcome) tasks.Outcome {
 	names := a.Task.Project.CacheDirs
 	if len(names) == 0 {
 		return run(ctx, a)
@@ -85,9 +87,9 @@ func (c *Config) withCacheDirs(ctx context.Context, a *tasks.Attempt, run func(c
 	// An attempt that is postponed for its path keeps its turn, or the next one could wait for that path forever.
 	inTurn, keepsTurn := *a, false
 	if a.Postpone != nil {
-		inTurn.Postpone = func(p *tasks.Postponement) {
+		inTurn.Postpone = func(p *execution.Postponement) {
 			keepsTurn = true
-			a.Postpone(&tasks.Postponement{Step: p.Step, Ready: p.Ready, End: func() {
+			a.Postpone(&execution.Postponement{Step: p.Step, Ready: p.Ready, End: func() {
 				p.End()
 				endTurn()
 			}})
@@ -144,7 +146,7 @@ func removeMark(h *homecache.Held, mark string) {
 
 // runWithCacheDirs calls run while the attempt's cache directories are in the project. Afterwards it
 // copies the files in them that the task returns.
-func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) runWithCacheDirs(ctx context.Context, a *execution.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	t := a.Task
 	dirs, _ := ctx.Value(cacheDirsKey{}).([]cacheDir)
 	if len(dirs) == 0 || d.isOfSetup() {
@@ -168,7 +170,7 @@ func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, s *process
 
 	patterns, returnsAll := t.OutputsAlways, false
 	if out.Code == tasks.OK || appliesAlways(t, out.Code) {
-		patterns, returnsAll = t.CollectedOutputs(), len(t.Outputs) == 0
+		patterns, returnsAll = outputs.Collected(t), len(t.Outputs) == 0
 	}
 
 	ctx = context.WithoutCancel(ctx)
@@ -184,7 +186,7 @@ func (d *Dir) runWithCacheDirs(ctx context.Context, a *tasks.Attempt, s *process
 
 // runBuild calls run, which starts the program of s. isTorn reports that the program may have left
 // half-written files, because it got SIGKILL or ran out of disk space.
-func runBuild(a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) (out tasks.Outcome, isTorn bool) {
+func runBuild(a *execution.Attempt, s *process.Spec, run func() tasks.Outcome) (out tasks.Outcome, isTorn bool) {
 	s.GraceForGroup = true // the shell above make exits at once, and make needs time to clean up
 
 	var wasKilled atomic.Bool
@@ -212,7 +214,7 @@ func runBuild(a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) (out 
 // noteDroppedEdit handles a task that changed an uploaded file which isn't returned, as when a build
 // generates a source. The cache directory now claims that the file is up to date, but the next job
 // uploads the old version. So all files of that job must look edited.
-func (d *Dir) noteDroppedEdit(ctx context.Context, a *tasks.Attempt, returned []string, out *tasks.Outcome) {
+func (d *Dir) noteDroppedEdit(ctx context.Context, a *execution.Attempt, returned []string, out *tasks.Outcome) {
 	name, err := d.findDroppedEdit(ctx, a, returned)
 	if name == "" && err == nil {
 		return
@@ -225,7 +227,7 @@ func (d *Dir) noteDroppedEdit(ctx context.Context, a *tasks.Attempt, returned []
 	}
 }
 
-func (d *Dir) findDroppedEdit(ctx context.Context, a *tasks.Attempt, returned []string) (string, error) {
+func (d *Dir) findDroppedEdit(ctx context.Context, a *execution.Attempt, returned []string) (string, error) {
 	found, err := d.baseline.compare()
 	if err != nil {
 		return "", err

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // cacheTurns lets one attempt at a time use each cache directory, in the order of arrival. An attempt
@@ -32,7 +33,7 @@ type cacheTurn struct {
 
 // take waits for the attempt's turn with the directories that have keys, which are in the order of
 // Project.CacheDirs. If it postpones the attempt instead, end is nil, and the attempt keeps its place.
-func (c *cacheTurns) take(ctx context.Context, a *tasks.Attempt, keys []string) (end func(), _ error) {
+func (c *cacheTurns) take(ctx context.Context, a *execution.Attempt, keys []string) (end func(), _ error) {
 	own := c.enqueue(a, keys)
 	end = func() { c.end(own) }
 
@@ -43,7 +44,7 @@ func (c *cacheTurns) take(ctx context.Context, a *tasks.Attempt, keys []string) 
 			return end, nil
 		}
 
-		wait := &tasks.Postponement{
+		wait := &execution.Postponement{
 			Step:  fmt.Sprintf("is waiting for job %s, which is using %.200q", other.attempt.task.Short(), a.Task.Project.CacheDirs[busy]),
 			Ready: other.ended,
 			End:   end,
@@ -55,7 +56,7 @@ func (c *cacheTurns) take(ctx context.Context, a *tasks.Attempt, keys []string) 
 }
 
 // enqueue returns the attempt's place in the queue, which it may already have.
-func (c *cacheTurns) enqueue(a *tasks.Attempt, keys []string) *cacheTurn {
+func (c *cacheTurns) enqueue(a *execution.Attempt, keys []string) *cacheTurn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 

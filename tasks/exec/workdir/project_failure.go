@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -25,12 +26,12 @@ func hasExited(t *tasks.Task, code tasks.Code) bool {
 }
 
 // collectFunc collects the outputs of an attempt, as Dir.Collect does.
-type collectFunc func(context.Context, *tasks.Attempt) (Collected, error)
+type collectFunc func(context.Context, *execution.Attempt) (Collected, error)
 
 // afterFailure returns a copy of the attempt with the output patterns that apply after the program
 // has failed. Temporary outputs are never collected then. In a project, only Task.OutputsAlways
 // applies, unless wantsAll asks for all changes.
-func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
+func afterFailure(a *execution.Attempt, wantsAll bool) *execution.Attempt {
 	t := *a.Task
 	t.OutputsTemp = nil
 
@@ -51,7 +52,7 @@ func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 // keepChanges packs a project's changes into the output project.KeptChanges, if the program changed
 // something and then failed or was stopped. If that fails, the output only contains the error, so
 // that the program's own failure remains the outcome.
-func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code, collect collectFunc) Collected {
+func (d *Dir) keepChanges(ctx context.Context, a *execution.Attempt, code tasks.Code, collect collectFunc) Collected {
 	if !project.KeepsChanges(a.Task) || appliesAlways(a.Task, code) {
 		return Collected{}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/internal/filetimes"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -56,7 +57,7 @@ type timePlan struct {
 type taskTimes struct {
 	plans  *timePlans
 	caches *homecache.Held
-	a      *tasks.Attempt
+	a      *execution.Attempt
 	began  time.Time // by the file system's clock; zero until it is needed or the program starts
 
 	plan    *timePlan // nil if the worker had kept no build products when the task began
@@ -74,7 +75,7 @@ func taskTimesOf(ctx context.Context) *taskTimes {
 
 // beginTimes plans the file times for an attempt, and returns a context that carries the plan. The
 // caller must call end after collecting the results. Function calls get no plan.
-func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *homecache.Held) (_ context.Context, end func()) {
+func (c *Config) beginTimes(ctx context.Context, a *execution.Attempt, caches *homecache.Held) (_ context.Context, end func()) {
 	if caches == nil || a.Task.Callee != nil {
 		return ctx, func() {}
 	}
@@ -260,7 +261,7 @@ func idOfPart(part *tasks.Content) string {
 var checksums filetree.Memo[uint32]
 
 // readFilesOfPart lists the files and directories of a part. Tools follow links, so the times of links don't matter.
-func readFilesOfPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content) (files []filetimes.File, _ error) {
+func readFilesOfPart(ctx context.Context, a *execution.Attempt, part *tasks.Content) (files []filetimes.File, _ error) {
 	from, err := openContent(ctx, a, part, projectContents)
 	if err != nil {
 		return nil, err

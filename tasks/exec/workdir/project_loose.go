@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/internal/filetimes"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -37,7 +38,7 @@ func describeLooseFiles(files []tasks.Input) (part filetimes.Part) {
 }
 
 // withPlannedTimes returns a copy of the attempt whose loose files have their planned times.
-func withPlannedTimes(ctx context.Context, a *tasks.Attempt) *tasks.Attempt {
+func withPlannedTimes(ctx context.Context, a *execution.Attempt) *execution.Attempt {
 	times := taskTimesOf(ctx)
 	if !times.hasPlan() || len(project.LooseFiles(a.Task.Inputs)) == 0 {
 		return a

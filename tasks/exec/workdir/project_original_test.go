@@ -9,11 +9,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/stablepath"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 )
 
 // runUnmounted runs an attempt of a project at the given path, on a worker that can neither mount nor protect it.
-func runUnmounted(t *testing.T, a *tasks.Attempt, do func(*Dir)) tasks.Outcome {
+func runUnmounted(t *testing.T, a *execution.Attempt, do func(*Dir)) tasks.Outcome {
 	cfg := &Config{Root: filepath.Join(t.TempDir(), "root")}
 	cfg.Projects = NewProjects(cfg.Root, nil, []string{a.Task.Project.Path}) // no project covers a private path
 	cfg.Projects.canProtect = func() bool { return false }
@@ -41,7 +42,7 @@ func TestTaskThatCouldChangeRealFilesIsRefused(t *testing.T) {
 			project.SetPathStoredIn(task, c.file)
 
 			hasRun := false
-			out := runUnmounted(t, &tasks.Attempt{Task: task}, func(*Dir) { hasRun = true })
+			out := runUnmounted(t, &execution.Attempt{Task: task}, func(*Dir) { hasRun = true })
 
 			switch {
 			case hasRun == c.isRefused:
@@ -59,7 +60,7 @@ func TestTaskOfAListCannotRecreateTheUsualPath(t *testing.T) {
 	task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: filepath.Join(t.TempDir(), "p")}}, Shell: "make"}
 
 	var usual string
-	out := runUnmounted(t, &tasks.Attempt{Task: task, SideBySide: true}, func(d *Dir) {
+	out := runUnmounted(t, &execution.Attempt{Task: task, SideBySide: true}, func(d *Dir) {
 		usual = strings.Replace(d.Path(), stablepath.SideSuffix+"-1", "-1", 1)
 		if err := os.MkdirAll(usual, 0o700); err == nil {
 			t.Errorf("a task at %s could create %s", d.Path(), usual)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -53,7 +54,7 @@ func (c coverage) covers(e *filetree.Entry) bool {
 
 // unpackParts unpacks the project's entries that the directory lacks. Call it after the task's
 // other inputs have been placed.
-func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *filetree.Unpacker, parts []*tasks.Content, taken coverage) error {
+func (d *Dir) unpackParts(ctx context.Context, a *execution.Attempt, u *filetree.Unpacker, parts []*tasks.Content, taken coverage) error {
 	if len(parts) == 0 {
 		return nil
 	}
@@ -87,7 +88,7 @@ func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *filetree.Unp
 }
 
 // unpackPart unpacks the given extents of one part of a project, or the whole part if only is nil.
-func unpackPart(ctx context.Context, a *tasks.Attempt, u *filetree.Unpacker, part *tasks.Content, only []filetree.Extent) error {
+func unpackPart(ctx context.Context, a *execution.Attempt, u *filetree.Unpacker, part *tasks.Content, only []filetree.Extent) error {
 	r, err := openContent(ctx, a, part, projectContents)
 	if err != nil {
 		return err
@@ -106,7 +107,7 @@ func extract(from io.Reader, only []filetree.Extent) io.Reader {
 	return filetree.Extract(from, only)
 }
 
-func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub string) (*laidout.List, error) {
+func listPart(ctx context.Context, a *execution.Attempt, part *tasks.Content, sub string) (*laidout.List, error) {
 	r, err := openContent(ctx, a, part, projectContents)
 	if err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub st
 
 // listParts lists the entries of each part of the project, reusing the lists of earlier attempts
 // where possible.
-func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *tasks.Attempt) error {
+func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *execution.Attempt) error {
 	parts, _ := project.Divide(a.Task)
 	times := taskTimesOf(ctx)
 

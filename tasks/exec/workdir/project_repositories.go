@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project/gitdir"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // A .git directory is created and removed along with its parent directory, unless it is one of
@@ -35,12 +35,12 @@ func (c *collector) addRepository(repository string, mode fs.FileMode) error {
 	case c.dir.baseline.had(repository): // settleRepository handles it
 	case c.isNewSubmodule(repository):
 		c.lose("the task's changes weren't applied because it initialized the submodule %q; hint: in your own directory, run: git submodule update --init",
-			tasks.Shorten(path.Dir(repository), 80))
+			phrase.Shorten(path.Dir(repository), 80))
 	case gitdir.IsOwn(c.a.Task.Project, repository): // add it without its entries, so that the submitter can report what is missing
 		return c.addItem(item{name: repository, mode: mode})
 	case !mode.IsDir():
 	case len(c.readGitFile(repository+"/objects/info/alternates")) > 0:
-		c.note("skipped %q: it borrows objects from another repository; hint: clone with --dissociate", tasks.Shorten(repository, 80))
+		c.note("skipped %q: it borrows objects from another repository; hint: clone with --dissociate", phrase.Shorten(repository, 80))
 	default:
 		return c.addGitData(c.entriesBelow(repository), true)
 	}
@@ -167,7 +167,7 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 
 	if p.isGone(repository) && !gitdir.IsOwn(project, repository) {
 		if !takesChanges && p.returnsNewRepository() {
-			p.lose("the task may have moved %q, but it only had a rebuilt copy; hint: move it in your own directory instead", tasks.Shorten(repository, 80))
+			p.lose("the task may have moved %q, but it only had a rebuilt copy; hint: move it in your own directory instead", phrase.Shorten(repository, 80))
 		} else if returnsAll {
 			p.removed = append(p.removed, repository)
 		}
@@ -189,7 +189,7 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 }
 
 func (p *projectCollector) refuseChangeInGit(name string) {
-	p.lose("the task has changed %q, and nothing returns into .git; hint: run git in your own directory instead", tasks.Shorten(name, 80))
+	p.lose("the task has changed %q, and nothing returns into .git; hint: run git in your own directory instead", phrase.Shorten(name, 80))
 }
 
 // changeOfInput returns the name of a file that the task changed in a .git uploaded with -in, or

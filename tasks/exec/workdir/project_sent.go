@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -51,7 +52,7 @@ type sentEntry struct {
 // the wanted entries.
 type sentSearch struct {
 	ctx    context.Context
-	a      *tasks.Attempt
+	a      *execution.Attempt
 	layout *layout // may be nil
 
 	wanted map[string]bool // not found in the parts yet
@@ -60,7 +61,7 @@ type sentSearch struct {
 
 // findSent returns the uploaded state of each of the names that was uploaded with the attempt. l
 // may be nil.
-func findSent(ctx context.Context, a *tasks.Attempt, l *layout, names []string) (map[string]*sentEntry, error) {
+func findSent(ctx context.Context, a *execution.Attempt, l *layout, names []string) (map[string]*sentEntry, error) {
 	s := &sentSearch{ctx: ctx, a: a, layout: l, wanted: map[string]bool{}, found: map[string]*sentEntry{}}
 	for _, name := range names {
 		s.wanted[name] = true

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/stablepath"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
@@ -35,7 +36,7 @@ func StablePathOf(ctx context.Context) string {
 // runAtStablePath runs an attempt whose project can't be mounted at the submitter's path, in a
 // directory that its project's other tasks get too. a's Project.Path must still be set. runIn runs
 // the attempt in a view.
-func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, runIn func(View) tasks.Outcome) (out tasks.Outcome) {
+func runAtStablePath(ctx context.Context, cfg *Config, a *execution.Attempt, runIn func(View) tasks.Outcome) (out tasks.Outcome) {
 	name := stablepath.Prefix + cfg.keyOfCaches(a)[:stableKeyChars]
 	if a.Task.Callee != nil { // an idle interpreter must not occupy the path of the next build
 		name += "-calls"
@@ -103,14 +104,14 @@ const waitsForPath = "is waiting for another task of this project, because %.200
 
 // awaitPath takes the stable path that is in use in the attempt's files, with the status step. If another
 // attempt holds the path, awaitPath waits for it, or else postpones the attempt and returns true.
-func awaitPath(ctx context.Context, a *tasks.Attempt, wanted stablepath.Path, step string) (isPostponed bool, _ error) {
+func awaitPath(ctx context.Context, a *execution.Attempt, wanted stablepath.Path, step string) (isPostponed bool, _ error) {
 	key := attemptKey{a.ID, a.N}
 	ready := wanted.Request(key)
 	if ready == nil {
 		return false, nil
 	}
 
-	wait := &tasks.Postponement{
+	wait := &execution.Postponement{
 		Step:  step,
 		Ready: ready,
 		End:   func() { wanted.Withdraw(key) },
@@ -123,7 +124,7 @@ func awaitPath(ctx context.Context, a *tasks.Attempt, wanted stablepath.Path, st
 }
 
 // postponeOrWait postpones an attempt if it can, and otherwise waits in its slot. It ends p after an error.
-func postponeOrWait(ctx context.Context, a *tasks.Attempt, p *tasks.Postponement) (isPostponed bool, _ error) {
+func postponeOrWait(ctx context.Context, a *execution.Attempt, p *execution.Postponement) (isPostponed bool, _ error) {
 	if a.Postpone != nil {
 		a.Postpone(p)
 		return true, nil

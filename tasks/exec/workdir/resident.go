@@ -14,8 +14,10 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -131,7 +133,7 @@ func (r *Resident) Close() {
 
 // Place adds the inputs that belong to one call alone, as Dir.Place does. They replace any files
 // with the same names. inTree must be true if some of them are in the task's tree.
-func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
+func (r *Resident) Place(ctx context.Context, a *execution.Attempt, inTree bool) error {
 	r.dir.layout.useAgain(ctx, a)
 
 	if r.project != nil {
@@ -140,7 +142,7 @@ func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 	return r.place(ctx, a, inTree)
 }
 
-func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
+func (r *Resident) place(ctx context.Context, a *execution.Attempt, inTree bool) error {
 	r.placed = nil
 	r.call = a.Task
 	r.removeOtherArguments(a.Task)
@@ -184,7 +186,7 @@ func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 	return err
 }
 
-// opener is the type of tasks.Attempt.Open.
+// opener is the type of execution.Attempt.Open.
 type opener = func(context.Context, *tasks.Content) (io.ReadCloser, error)
 
 // openAsAgent wraps open for use inside process.AsUser. The content is read on another goroutine, which has
@@ -213,7 +215,7 @@ func openAsAgent(open opener) opener {
 // CollectInto adds a call's outputs to its outcome, as Dir.CollectInto does for a program. It
 // copies the files instead of moving them, because the process may still have them open, and later
 // calls need the shared ones.
-func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+func (r *Resident) CollectInto(ctx context.Context, a *execution.Attempt, out *tasks.Outcome) {
 	if r.project != nil {
 		kept := r.dir.keepChanges(ctx, a, out.Code, r.collectChanges)
 		collectInto(ctx, a, out, r.collectProject)
@@ -232,7 +234,7 @@ func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks
 	collectInto(ctx, a, out, r.collect)
 }
 
-func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
+func (r *Resident) collect(ctx context.Context, a *execution.Attempt) (Collected, error) {
 	copies, err := Create(r.dir.cfg.Root, a)
 	if err != nil {
 		return Collected{}, err
@@ -278,7 +280,7 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 	}
 
 	move := func(name string) error { return r.moveResultFile(name, to) }
-	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: move, skips: r.isAsUnpacked}
+	c := &underlay{ctx: ctx, to: root, user: user, patterns: outputs.Collected(t), move: move, skips: r.isAsUnpacked}
 	if opaque.IsPackageFile(t.Callee.File) {
 		c.omitted = t.Callee.File
 	}

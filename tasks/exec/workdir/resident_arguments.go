@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
@@ -49,7 +50,7 @@ func (r *Resident) removeOtherArguments(t *tasks.Task) {
 
 // placeArguments links a call's large arguments from the cache where possible. It returns the names of
 // the inputs that are now present and so needn't be copied.
-func (r *Resident) placeArguments(ctx context.Context, a *tasks.Attempt, inputs []tasks.Input) (present map[string]bool, err error) {
+func (r *Resident) placeArguments(ctx context.Context, a *execution.Attempt, inputs []tasks.Input) (present map[string]bool, err error) {
 	present = map[string]bool{}
 	for i := range inputs {
 		in := &inputs[i]
@@ -74,7 +75,7 @@ func (r *Resident) readsCache() bool {
 type sharedFile interface{ SharedPath() string }
 
 // link makes a symbolic link to the cached file of an input, and reports whether it could.
-func (r *Resident) link(ctx context.Context, a *tasks.Attempt, in *tasks.Input) (bool, error) {
+func (r *Resident) link(ctx context.Context, a *execution.Attempt, in *tasks.Input) (bool, error) {
 	content, err := openContent(ctx, a, &in.Content, fmt.Sprintf("input %q", in.Name))
 	if err != nil {
 		return false, err
@@ -126,7 +127,7 @@ func (r *Resident) WriteResultFile(value io.Reader) error {
 
 // withResultFile returns a copy of a that also collects the call's result file (opaque.ResultName).
 // It returns a itself if the call didn't write that file.
-func (r *Resident) withResultFile(a *tasks.Attempt) *tasks.Attempt {
+func (r *Resident) withResultFile(a *execution.Attempt) *execution.Attempt {
 	mode := opaque.ModeOf(a.Task)
 	if mode == "" {
 		return a

@@ -12,19 +12,20 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestCopyOfArgumentServesConsecutiveCalls(t *testing.T) {
 	const name = opaque.ArgumentPrefix + "a"
 	opened := 0
 
-	call := &tasks.Attempt{Task: &tasks.Task{Callee: &tasks.Callee{OwnInputs: []string{name}}}}
+	call := &execution.Attempt{Task: &tasks.Task{Callee: &tasks.Callee{OwnInputs: []string{name}}}}
 	call.Task.Inputs = []tasks.Input{{Name: name, Content: tasks.Content{Blob: strings.Repeat("a", 64), Size: 4}}}
 	call.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) {
 		opened++
 		return io.NopCloser(strings.NewReader("data")), nil
 	}
-	other := &tasks.Attempt{Task: &tasks.Task{Callee: &tasks.Callee{}}}
+	other := &execution.Attempt{Task: &tasks.Task{Callee: &tasks.Callee{}}}
 
 	Run(t.Context(), &Config{Root: t.TempDir()}, other, func(d *Dir, s *process.Spec) tasks.Outcome {
 		r, err := d.Settle(s)
@@ -34,7 +35,7 @@ func TestCopyOfArgumentServesConsecutiveCalls(t *testing.T) {
 		defer r.Close()
 
 		path := filepath.Join(d.Path(), name)
-		check := func(a *tasks.Attempt, want string, wantsCopy bool) {
+		check := func(a *execution.Attempt, want string, wantsCopy bool) {
 			t.Helper()
 			opened = 0
 			err := r.Place(t.Context(), a, false)

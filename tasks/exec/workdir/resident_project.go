@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/filetree"
@@ -80,7 +80,7 @@ func (p *residentProject) takeOver(d *Dir, b *baseline) error {
 
 // placeInProject implements Place for a call in a project. The call's baseline includes its own
 // inputs, so they are returned only if it changes them.
-func (r *Resident) placeInProject(ctx context.Context, a *tasks.Attempt, inTree bool) (err error) {
+func (r *Resident) placeInProject(ctx context.Context, a *execution.Attempt, inTree bool) (err error) {
 	p := r.project
 	if _, err := p.area.settle(); err != nil {
 		return internal("work directory", err)
@@ -130,20 +130,20 @@ func (p *residentProject) results() ([]changes.Change, error) {
 }
 
 // collectChanges collects the changes that a call has made to its project.
-func (r *Resident) collectChanges(ctx context.Context, a *tasks.Attempt) (got Collected, err error) {
+func (r *Resident) collectChanges(ctx context.Context, a *execution.Attempt) (got Collected, err error) {
 	p := r.project
 	if p.baseline.found, err = p.results(); err != nil {
 		return got, internal("find the changed files", err)
 	}
 
-	if len(p.baseline.found)+len(a.Task.CollectedOutputs()) == 0 {
+	if len(p.baseline.found)+len(outputs.Collected(a.Task)) == 0 {
 		return got, nil
 	}
 	return r.collect(ctx, forProject(a, true))
 }
 
 // collectProject collects a call's changes, and then its result file, if it wrote one.
-func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (Collected, error) {
+func (r *Resident) collectProject(ctx context.Context, a *execution.Attempt) (Collected, error) {
 	got, err := r.collectChanges(ctx, a)
 	if err != nil {
 		return got, err
@@ -166,7 +166,7 @@ func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (Collec
 }
 
 // withoutProject returns an attempt that neither gets nor returns the files of its project.
-func withoutProject(a *tasks.Attempt) *tasks.Attempt {
+func withoutProject(a *execution.Attempt) *execution.Attempt {
 	t := *a.Task
 	t.Project = nil
 	outputs.Clear(&t)

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -24,7 +25,7 @@ type partEntry struct {
 
 // change switches the state to the version of the project that consists of parts. It returns the
 // names of the entries that must be removed.
-func (s *projectState) change(ctx context.Context, a *tasks.Attempt, parts []*tasks.Content) (outdated []string, _ error) {
+func (s *projectState) change(ctx context.Context, a *execution.Attempt, parts []*tasks.Content) (outdated []string, _ error) {
 	current := make(map[uint64]*laidout.List, len(parts))
 	for _, part := range parts {
 		key := laidout.ContentOf(part)
@@ -77,7 +78,7 @@ func (s *projectState) addEntries(list *laidout.List, part uint64) (outdated []s
 // UpdateProject updates the project's files to the version that an attempt needs. It does nothing
 // without a project. Call it before Place. After an error, the directory must not serve any more
 // calls.
-func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
+func (r *Resident) UpdateProject(ctx context.Context, a *execution.Attempt) error {
 	if r.project == nil {
 		return nil
 	}
@@ -128,7 +129,7 @@ func (r *Resident) removeAll(names []string) error {
 	return nil
 }
 
-func (r *Resident) writeMissing(ctx context.Context, a *tasks.Attempt, parts []*tasks.Content) error {
+func (r *Resident) writeMissing(ctx context.Context, a *execution.Attempt, parts []*tasks.Content) error {
 	defer awaitForks()
 
 	s := &r.project.state

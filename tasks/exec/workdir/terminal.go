@@ -3,13 +3,13 @@ package workdir
 import (
 	"io"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/syntax/keys"
 )
 
 // addTerminal gives s the terminal that the task asks for. s.Stdin must be the task's stream.
-func addTerminal(s *process.Spec, a *tasks.Attempt) {
+func addTerminal(s *process.Spec, a *execution.Attempt) {
 	t := a.Task.Terminal
 	if t == nil {
 		return

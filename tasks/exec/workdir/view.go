@@ -10,8 +10,10 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
@@ -19,10 +21,10 @@ import (
 // Environments runs the attempts that have a Setup or an Image, as Run does for other attempts.
 // Package environment implements it.
 type Environments interface {
-	Run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome
+	Run(ctx context.Context, a *execution.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome
 }
 
-func runInEnvironment(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func runInEnvironment(ctx context.Context, cfg *Config, a *execution.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if cfg.Environments == nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker doesn't support setups or images"}
 	}
@@ -109,7 +111,7 @@ type view struct {
 
 // RunIn runs an attempt as Run does, but in the directory that v describes. It ignores the task's
 // Setup and Image.
-func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+func RunIn(ctx context.Context, cfg *Config, a *execution.Attempt, v View, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	var spare *Dir
 	if s := cfg.Spares; s != nil && v.isPlain && leavesNoDirectory(a.Task) {
 		spare = s.lend()
@@ -135,7 +137,7 @@ func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*
 
 // createView returns the work directory of a view, which does not exist yet. If scratch is nil, it
 // makes the scratch directory. Otherwise scratch comes from Spares.
-func createView(cfg *Config, a *tasks.Attempt, v View, scratch *Dir) (_ *Dir, err error) {
+func createView(cfg *Config, a *execution.Attempt, v View, scratch *Dir) (_ *Dir, err error) {
 	if scratch != nil { // it must stay unchanged, so the work directory can't be in it
 		v.Path = cmp.Or(v.Path, scratch.path+"-"+rand.Text()[:10])
 	} else if scratch, err = Create(cfg.Root, a); err != nil {
@@ -293,7 +295,7 @@ func (d *Dir) leaveOverlay(ctx context.Context, t *tasks.Task) error {
 		}
 		return err
 	}
-	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, patterns: t.CollectedOutputs(), move: move}
+	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, patterns: outputs.Collected(t), move: move}
 	if err := c.copyFrom(merged + "/" + cmp.Or(v.Sub, ".")); err != nil {
 		return cmp.Or(context.Cause(ctx), internal("collect outputs", err))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir/internal/homecache"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const tmpName = ".tmp"
@@ -54,12 +55,12 @@ type Dir struct {
 // Create makes the work directory of an attempt below root, and root itself if it
 // does not exist. Every user may pass through root, and only the agent's may list
 // it, so that Give can give a directory in it to another user.
-func Create(root string, a *tasks.Attempt) (*Dir, error) { return create(root, a, nil) }
+func Create(root string, a *execution.Attempt) (*Dir, error) { return create(root, a, nil) }
 
 // noConfig is the Config of a new Dir. Nobody changes it.
 var noConfig Config
 
-func create(root string, a *tasks.Attempt, l *layout) (*Dir, error) {
+func create(root string, a *execution.Attempt, l *layout) (*Dir, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return nil, internal("work directory", err)

@@ -17,13 +17,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // attempt returns an attempt at a task; Open serves the named blobs and Keep
 // returns a file's bytes.
-func attempt(task *tasks.Task, blobs map[string]string) *tasks.Attempt {
-	return &tasks.Attempt{
+func attempt(task *tasks.Task, blobs map[string]string) *execution.Attempt {
+	return &execution.Attempt{
 		Task: task, ID: tasks.ID{1, 2, 3}, Run: tasks.ID{4}, N: 2, Index: 7, Slots: 3, Node: "n1",
 		Open: func(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {
 			b, ok := blobs[c.Blob]
@@ -39,7 +40,7 @@ func attempt(task *tasks.Task, blobs map[string]string) *tasks.Attempt {
 	}
 }
 
-func mustCreate(t *testing.T, a *tasks.Attempt) *workdir.Dir {
+func mustCreate(t *testing.T, a *execution.Attempt) *workdir.Dir {
 	t.Helper()
 	d, err := workdir.Create(filepath.Join(t.TempDir(), "root"), a)
 	if err != nil {

@@ -9,10 +9,11 @@ package carried
 import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // Files returns the names of the files in all layers of r.
-func Files(r *tasks.CheckpointResults) (all tasks.FileNames) {
+func Files(r *tasks.CheckpointResults) (all filename.List) {
 	for i := range r.Layers {
 		all = Union(all, filesOfLayer(r, i))
 	}
@@ -33,9 +34,9 @@ func HasFiles(r *tasks.CheckpointResults) bool {
 	return false
 }
 
-func filesOfLayer(r *tasks.CheckpointResults, i int) tasks.FileNames {
+func filesOfLayer(r *tasks.CheckpointResults, i int) filename.List {
 	if len(r.LayerFiles) != len(r.Layers) { // old copies have no names
-		return tasks.FileNames{More: true}
+		return filename.List{More: true}
 	}
 	return r.LayerFiles[i]
 }
@@ -69,14 +70,14 @@ func Without(r *tasks.CheckpointResults, isMissing func(tasks.Content) bool) *ta
 }
 
 // AddLost adds files to r.Lost. It also sets r.LacksFiles.
-func AddLost(r *tasks.CheckpointResults, files tasks.FileNames) {
+func AddLost(r *tasks.CheckpointResults, files filename.List) {
 	r.Lost = Union(r.Lost, files)
 	r.LacksFiles = r.LacksFiles || !files.IsEmpty()
 }
 
 // Fail turns a successful outcome into a failure if lost lists any files. The failure is final,
 // because another attempt would resume from the same checkpoint.
-func Fail(o *tasks.Outcome, lost tasks.FileNames) {
+func Fail(o *tasks.Outcome, lost filename.List) {
 	if o.Code != tasks.OK || lost.IsEmpty() {
 		return
 	}

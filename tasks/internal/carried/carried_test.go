@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 func TestMissingLayerMakesOnlyItsFilesLost(t *testing.T) {
@@ -29,7 +30,7 @@ func TestLostFilesWithoutNamesCannotBeMadeAgain(t *testing.T) {
 		many = append(many, fmt.Sprint(i))
 	}
 
-	for name, files := range map[string][]tasks.FileNames{"too many": {Names(many)}, "of release 6": nil} {
+	for name, files := range map[string][]filename.List{"too many": {Names(many)}, "of release 6": nil} {
 		r := &tasks.CheckpointResults{Layers: []tasks.Content{{}}, LayerFiles: files}
 		lost := Without(r, func(tasks.Content) bool { return true }).Lost
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
@@ -26,7 +27,7 @@ type remainsKey struct{}
 // Of returns the Remains of attempt a, or nil if its task doesn't ask to keep failed directories.
 // It also returns nil for a setup or a clone that runs with the attempt's context, because those
 // have tasks of their own.
-func Of(ctx context.Context, a *tasks.Attempt) *Remains {
+func Of(ctx context.Context, a *execution.Attempt) *Remains {
 	if a.Task.KeepFailed == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
@@ -33,7 +34,7 @@ func withStore(t *testing.T, test func(*testing.T, *rig)) {
 
 // end runs an attempt that leaves a file of some bytes, and asks to keep it for an hour.
 func (r *rig) end(task, run byte, bytes int, out tasks.Outcome) tasks.Cause {
-	a := &tasks.Attempt{Task: &tasks.Task{Added: tasks.Added{KeepFailed: time.Hour}}}
+	a := &execution.Attempt{Task: &tasks.Task{Added: tasks.Added{KeepFailed: time.Hour}}}
 	file := filepath.Join(r.t.TempDir(), "file")
 	if err := os.WriteFile(file, make([]byte, bytes), 0o600); err != nil {
 		r.t.Fatal(err)

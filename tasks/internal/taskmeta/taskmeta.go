@@ -13,7 +13,7 @@ const Prefix = "scagent-"
 // These notes describe a command and its inputs.
 const (
 	ShellValues    Key = "scagent-shell-values"     // the byte ranges of the quoted values in Task.Shell, such as "5-10 14-20+1+1" (see SetShell)
-	LiteralMarks   Key = "scagent-literal-marks"    // the {%} that are part of an input; see Task.KeepSlotMarks
+	LiteralMarks   Key = "scagent-literal-marks"    // the {%} that are part of an input; see package slotmark
 	Sent           Key = "scagent-sent"             // when and where the inputs were read, as a tasks.Sent in JSON
 	GitRefs        Key = "scagent-git-refs"         // a digest of the refs in the task's repository
 	UnsentStdin    Key = "scagent-unsent-stdin"     // see programs.MarkUnsentInput

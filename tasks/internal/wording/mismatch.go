@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Mismatch describes a worker in a short phrase, as in "draining" or "without a GPU". It returns "" for the zero value.
@@ -19,16 +20,16 @@ func Mismatch(m tasks.Mismatch) string {
 
 // Predicate says the same as Mismatch with a verb that fits the number of workers, as in "is draining" or "have no GPU".
 func Predicate(m tasks.Mismatch, workers int) string {
-	has, doesNot := tasks.Plural(workers, "has ", "have "), tasks.Plural(workers, "doesn't ", "don't ")
+	has, doesNot := phrase.Plural(workers, "has ", "have "), phrase.Plural(workers, "doesn't ", "don't ")
 
 	switch m.Code {
 	case tasks.MismatchNotNamed:
 		if m.Needs != "" {
-			return tasks.Plural(workers, "isn't", "aren't") + " named " + m.Needs
+			return phrase.Plural(workers, "isn't", "aren't") + " named " + m.Needs
 		}
 		return has + "a different name"
 	case tasks.MismatchUndescribed:
-		return tasks.Plural(workers, "hasn't reported its", "haven't reported their") + " details yet"
+		return phrase.Plural(workers, "hasn't reported its", "haven't reported their") + " details yet"
 	case tasks.MismatchKind:
 		return doesNot + "run " + m.Needs + " tasks"
 	case tasks.MismatchPlatform:
@@ -45,13 +46,13 @@ func Predicate(m tasks.Mismatch, workers int) string {
 	case tasks.MismatchNoSetups:
 		return doesNot + "run setups"
 	case tasks.MismatchOnlyImages:
-		return tasks.Plural(workers, "runs", "run") + " tasks only in images (add -image)"
+		return phrase.Plural(workers, "runs", "run") + " tasks only in images (add -image)"
 	}
 
 	if what := possession(m); what != "" {
 		return has + what
 	}
-	return tasks.Plural(workers, "is ", "are ") + condition(m)
+	return phrase.Plural(workers, "is ", "are ") + condition(m)
 }
 
 // requirement returns the words after "none of the workers", as in "has a GPU". It returns "" if

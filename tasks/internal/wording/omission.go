@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // IsWhole reports whether a successful result with cause c includes all the files and output of its
@@ -36,12 +38,12 @@ func hasJoinedOutput(r *tasks.CheckpointResults) bool {
 
 func omission(r *tasks.CheckpointResults) string {
 	if r == nil {
-		return tasks.EarlierResultsMissingText
+		return phrase.EarlierResultsMissingText
 	}
 
 	var parts []string
 	if r.LacksFiles {
-		parts = append(parts, tasks.EarlierResultsMissingText)
+		parts = append(parts, phrase.EarlierResultsMissingText)
 	}
 	if !r.Outdated.IsEmpty() {
 		parts = append(parts, "it kept "+listFiles(r.Outdated)+" from before its command or inputs changed (submit a new job to recreate all files)")
@@ -65,7 +67,7 @@ func omission(r *tasks.CheckpointResults) string {
 }
 
 func firstOf(names []string) string {
-	first := strconv.Quote(tasks.Shorten(names[0], 80))
+	first := strconv.Quote(phrase.Shorten(names[0], 80))
 	if len(names) > 1 {
 		return first + " and other files"
 	}
@@ -73,17 +75,17 @@ func firstOf(names []string) string {
 }
 
 // LostResults returns the error message for tasks.CauseResultsLost, listing the lost files.
-func LostResults(lost tasks.FileNames) string {
+func LostResults(lost filename.List) string {
 	return "it resumed from a checkpoint, but lost " + listFiles(lost) + " from earlier attempts; hint: run it again from the beginning"
 }
 
 // listFiles formats the first few names of files for a message. files must not be empty.
-func listFiles(files tasks.FileNames) string {
+func listFiles(files filename.List) string {
 	const most = 3
 
 	var quoted []string
 	for _, name := range files.Names[:min(len(files.Names), most)] {
-		quoted = append(quoted, strconv.Quote(tasks.Shorten(name, 80)))
+		quoted = append(quoted, strconv.Quote(phrase.Shorten(name, 80)))
 	}
 	text := strings.Join(quoted, ", ")
 
@@ -93,7 +95,7 @@ func listFiles(files tasks.FileNames) string {
 	case files.More:
 		return text + " and other files"
 	case others > 0:
-		return fmt.Sprintf("%s and %d other %s", text, others, tasks.Plural(others, "file", "files"))
+		return fmt.Sprintf("%s and %d other %s", text, others, phrase.Plural(others, "file", "files"))
 	}
 	return text
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxHoldersNamed is the maximum number of owners that Holders lists by name.
@@ -80,7 +81,7 @@ func reason(w *tasks.Wait) string {
 	case tasks.WaitDisk:
 		return "the agent's disk is too full for this job's files; hint: free some space with: scagent fetch"
 	case tasks.WaitFiles:
-		return tasks.FilesWaitText + w.Host
+		return phrase.FilesWaitText + w.Host
 	case tasks.WaitSetAside:
 		return "this version of scagent can't read the job; " +
 			"hint: start the agent with the newer version that stored it, or submit the job again"
@@ -107,7 +108,7 @@ func reason(w *tasks.Wait) string {
 		}
 		return "waits for disk space on " + w.Worker + ", where its files don't fit beside those of the running tasks"
 	case tasks.WaitBacklog:
-		return fmt.Sprintf("waits until %s has sent the files of %d earlier %s", w.Worker, w.Backlog, tasks.Plural(w.Backlog, "task", "tasks"))
+		return fmt.Sprintf("waits until %s has sent the files of %d earlier %s", w.Worker, w.Backlog, phrase.Plural(w.Backlog, "task", "tasks"))
 
 	case tasks.WaitWorkerQueue:
 		if r := w.Resource; r != nil {
@@ -187,7 +188,7 @@ func earlierRuns(s *tasks.ScheduleState) string {
 func amongWorkers(w *tasks.Wait) string {
 	line := reason(w)
 	if others := w.Matching - 1; others > 0 && w.Code != tasks.WaitSlots {
-		line += fmt.Sprintf(", and %d other %s busy", others, tasks.Plural(others, "worker is", "workers are"))
+		line += fmt.Sprintf(", and %d other %s busy", others, phrase.Plural(others, "worker is", "workers are"))
 	}
 
 	line += Holders(w.Holders)
@@ -262,7 +263,7 @@ func Holders(holders []tasks.SlotHolder) string {
 		parts = append(parts, fmt.Sprintf("%s uses %d", h.Owner, h.Slots))
 	}
 	if more := len(holders) - len(parts); more > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more %s", more, tasks.Plural(more, "owner", "owners")))
+		parts = append(parts, fmt.Sprintf("and %d more %s", more, phrase.Plural(more, "owner", "owners")))
 	}
 	return inParentheses(strings.Join(parts, ", "))
 }

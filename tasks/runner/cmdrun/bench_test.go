@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/cmdrun"
 )
 
@@ -63,7 +64,7 @@ func BenchmarkTrue(b *testing.B) {
 			r := cmdrun.New(cfg)
 			task := func() {
 				var out, errs bytes.Buffer
-				a := tasks.Attempt{Task: &tasks.Task{Argv: []string{"/bin/true"}}, ID: newID(), N: 1, Stdout: &out, Stderr: &errs}
+				a := execution.Attempt{Task: &tasks.Task{Argv: []string{"/bin/true"}}, ID: newID(), N: 1, Stdout: &out, Stderr: &errs}
 				if o := r.Run(b.Context(), &a); o.Code != tasks.OK {
 					b.Error(o)
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/bashrun"
 )
 
@@ -21,7 +22,7 @@ type Runner struct {
 func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 
 // Run runs the attempt and returns when none of its processes runs any more.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	if programs.HasRequest(a.Task) && seesHost(a.Task) {
 		return r.checkAndRun(ctx, a)
 	}
@@ -31,7 +32,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 // runInShell calls do in the attempt's work directory, through workdir.Run. If the task is a shell
 // command, it first chooses the shell that the command's syntax needs, and notes in the outcome if
 // the available shell misreads it.
-func (r *Runner) runInShell(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func (r *Runner) runInShell(ctx context.Context, a *execution.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	constructs := programs.BashSyntax(a.Task)
 	if a.Task.Shell == "" {
 		return workdir.Run(ctx, &r.cfg, a, do)
@@ -49,7 +50,7 @@ func (r *Runner) runInShell(ctx context.Context, a *tasks.Attempt, do func(*work
 
 // checkAndRun runs a task whose submitter has asked about its programs. It checks that the worker
 // has them, and reports their builds. If one is missing and the master allows it, the attempt is declined. Otherwise it fails if the shell tries to run that program.
-func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) checkAndRun(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	var missing string
 	var files []programFile
 

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -31,7 +32,7 @@ type fixture struct {
 	runner  *cmdrun.Runner
 	out     output
 	errs    output
-	attempt tasks.Attempt
+	attempt execution.Attempt
 }
 
 // output is a writer with a channel that is closed when a text has come.
@@ -74,7 +75,7 @@ func newFixture(t *testing.T, cfg workdir.Config, task tasks.Task) *fixture {
 	}
 	f.runner = cmdrun.New(cfg)
 	task.Kind = tasks.Command
-	f.attempt = tasks.Attempt{Task: &task, ID: newID(), N: 1, Slots: 1, Node: "n1", Stdout: &f.out, Stderr: &f.errs,
+	f.attempt = execution.Attempt{Task: &task, ID: newID(), N: 1, Slots: 1, Node: "n1", Stdout: &f.out, Stderr: &f.errs,
 		Keep: func(path string) (tasks.Content, error) {
 			b, err := os.ReadFile(path)
 			return tasks.Content{Inline: b}, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -26,7 +27,7 @@ func TestCommandStaysWithinItsAllocations(t *testing.T) {
 
 	var allocations, bytes uint64 = math.MaxUint64, math.MaxUint64
 	for range 3000 {
-		a := tasks.Attempt{Task: &tasks.Task{Argv: []string{"true"}}, ID: newID(), N: 1, Stdout: io.Discard, Stderr: io.Discard}
+		a := execution.Attempt{Task: &tasks.Task{Argv: []string{"true"}}, ID: newID(), N: 1, Stdout: io.Discard, Stderr: io.Discard}
 
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

@@ -19,6 +19,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // Runner runs files. It may be used by any number of goroutines.
@@ -28,7 +30,7 @@ type Runner struct{ cfg workdir.Config } // constant
 func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 
 // Run runs the attempt and returns when none of its processes runs any more.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	t := *a.Task
 	if t.Setup != nil { // hide the file from the setup, so that editing it doesn't repeat the setup
 		t = workdir.SetupApart(a.Task)
@@ -56,7 +58,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 }
 
 // run runs the file, which is in d.
-func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *workdir.Dir, s *process.Spec) tasks.Outcome {
+func run(ctx context.Context, a *execution.Attempt, name string, args []string, d *workdir.Dir, s *process.Spec) tasks.Outcome {
 	t := a.Task
 	head, err := readHead(ctx, a)
 	if err != nil {
@@ -115,7 +117,7 @@ func explainMissingInterpreter(name, interpreter string, image *tasks.Image) str
 	if image == nil {
 		return fmt.Sprintf("%.80s needs %.200q, which isn't installed on this worker; hint: install it there, or choose another with -interpreter", name, interpreter)
 	}
-	return fmt.Sprintf("%.200s%s%s; hint: %.80s needs it, so use another image or another -interpreter", interpreter, tasks.NotInImageText, image.Name, name)
+	return fmt.Sprintf("%.200s%s%s; hint: %.80s needs it, so use another image or another -interpreter", interpreter, phrase.NotInImageText, image.Name, name)
 }
 
 // baseName returns the name that the file gets in the work directory. name may be a path of
@@ -149,7 +151,7 @@ func words(args []json.RawMessage) ([]string, error) {
 
 // readHead reads the beginning of the file. It reads the task's content and not the file in the
 // work directory, which another user may have replaced.
-func readHead(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+func readHead(ctx context.Context, a *execution.Attempt) ([]byte, error) {
 	c := a.Task.Content
 	if c.Blob == "" {
 		return c.Inline[:min(len(c.Inline), HeadBytes)], nil

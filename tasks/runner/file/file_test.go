@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/file"
 )
 
@@ -42,7 +43,7 @@ func run(t *testing.T, ctx context.Context, task tasks.Task, stdin string) resul
 	root := filepath.Join(t.TempDir(), "work")
 	r := file.New(workdir.Config{Root: root})
 	var out, errs bytes.Buffer
-	a := tasks.Attempt{Task: &task, ID: newID(), N: 1, Slots: 1, Stdout: &out, Stderr: &errs,
+	a := execution.Attempt{Task: &task, ID: newID(), N: 1, Slots: 1, Stdout: &out, Stderr: &errs,
 		Open: func(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {
 			return io.NopCloser(strings.NewReader(c.Blob)), nil
 		},
@@ -208,7 +209,7 @@ func TestPipeInPlaceOfFileDoesNotBlock(t *testing.T) {
 	task := script("a.sh", "#!/bin/sh\n")
 	task.Stdin = &tasks.Content{Blob: "x"}
 	ctx, cancel := context.WithCancel(t.Context())
-	a := tasks.Attempt{Task: &task, ID: newID(), N: 1, Slots: 1, Stdout: io.Discard, Stderr: io.Discard,
+	a := execution.Attempt{Task: &task, ID: newID(), N: 1, Slots: 1, Stdout: io.Discard, Stderr: io.Discard,
 		Open: func(context.Context, *tasks.Content) (io.ReadCloser, error) { // called when the file exists
 			defer cancel()
 			paths, err := filepath.Glob(root + "/*/a.sh")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/tasks/runner/file"
 )
@@ -45,7 +46,7 @@ func TestWorkDirectoryWithoutExec(t *testing.T) {
 			want = tasks.Outcome{Code: tasks.NotExecutable, Fault: tasks.FaultStart}
 		}
 		var out bytes.Buffer
-		a := tasks.Attempt{Task: &c.task, ID: newID(), N: 1, Slots: 1, Stdout: &out, Stderr: &out}
+		a := execution.Attempt{Task: &c.task, ID: newID(), N: 1, Slots: 1, Stdout: &out, Stderr: &out}
 		run := commands.Run
 		if c.task.Kind == tasks.File {
 			run = files.Run

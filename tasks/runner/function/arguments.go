@@ -7,10 +7,11 @@ import (
 	"io"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
-// Arguments returns the arguments as a tasks.Handler takes them.
-func Arguments(ctx context.Context, a *tasks.Attempt) ([]byte, tasks.Encoding, error) {
+// Arguments returns the arguments as a Handler takes them.
+func Arguments(ctx context.Context, a *execution.Attempt) ([]byte, tasks.Encoding, error) {
 	packed, err := Packed(ctx, a)
 	if packed != nil || err != nil {
 		return packed, tasks.Msgpack, err
@@ -22,7 +23,7 @@ func Arguments(ctx context.Context, a *tasks.Attempt) ([]byte, tasks.Encoding, e
 
 // Packed returns the task's arguments in msgpack, or nil if they are in JSON. Arguments that were
 // too large to include in the task are fetched from its Content.
-func Packed(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+func Packed(ctx context.Context, a *execution.Attempt) ([]byte, error) {
 	if a.Task.Content == nil || a.Task.ArgInBlob {
 		return a.Task.Packed, nil
 	}
@@ -31,7 +32,7 @@ func Packed(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 
 // JSONArgs returns the task's arguments if they are in JSON. An argument that was too large to
 // include in the task is fetched from its Content.
-func JSONArgs(ctx context.Context, a *tasks.Attempt) ([]json.RawMessage, error) {
+func JSONArgs(ctx context.Context, a *execution.Attempt) ([]json.RawMessage, error) {
 	if !a.Task.ArgInBlob {
 		return a.Task.Args, nil
 	}
@@ -40,7 +41,7 @@ func JSONArgs(ctx context.Context, a *tasks.Attempt) ([]json.RawMessage, error) 
 	return []json.RawMessage{b}, err
 }
 
-func fetchArguments(ctx context.Context, a *tasks.Attempt) (b []byte, err error) {
+func fetchArguments(ctx context.Context, a *execution.Attempt) (b []byte, err error) {
 	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("the arguments of %s are too large: %d bytes, and the limit is %d", a.Task.Name, size, tasks.MaxLargeValueBytes)
 	}

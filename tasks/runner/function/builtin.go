@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/gocall"
 )
 
 // ownPrefix is the prefix of the names that are reserved for scagent.
@@ -17,18 +18,18 @@ const (
 	Echo = ownPrefix + "echo" // returns its argument, or the list of its arguments
 )
 
-func noop(context.Context, *tasks.Attempt, []byte, tasks.Encoding) ([]byte, error) { return nil, nil }
+func noop(context.Context, []byte, tasks.Encoding) ([]byte, error) { return nil, nil }
 
 // echo returns one argument unchanged, and several as a list. In msgpack there is always one
 // argument.
-func echo(_ context.Context, _ *tasks.Attempt, args []byte, enc tasks.Encoding) ([]byte, error) {
+func echo(_ context.Context, args []byte, enc tasks.Encoding) ([]byte, error) {
 	if enc != tasks.JSON || len(args) == 0 {
 		return args, nil
 	}
 
 	var list []json.RawMessage
 	if err := json.Unmarshal(args, &list); err != nil {
-		return nil, &tasks.BadArgsError{Err: err}
+		return nil, &gocall.BadArgsError{Err: err}
 	}
 	if len(list) == 1 {
 		return list[0], nil

@@ -12,6 +12,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 const (
@@ -43,22 +45,22 @@ type faultBudget struct {
 
 // panicked logs a panic. It must be called by the deferred function that recovered the value, while
 // the stack is still that of the panic.
-func (f *faultLog) panicked(a *tasks.Attempt, value any) {
+func (f *faultLog) panicked(a *execution.Attempt, value any) {
 	const message = "function panicked"
 	if logger := f.loggerFor(a, message); logger != nil {
-		logger.Error(message, "panic", tasks.OneLine(fmt.Sprint(value), maxPanicBytes), "stack", panicStack())
+		logger.Error(message, "panic", phrase.OneLine(fmt.Sprint(value), maxPanicBytes), "stack", panicStack())
 	}
 }
 
 // watchTimeout logs a warning if the attempt's function is still running overrunAfter after its
 // timeout. The caller calls stop when the function has returned.
-func (f *faultLog) watchTimeout(a *tasks.Attempt) (stop func()) {
+func (f *faultLog) watchTimeout(a *execution.Attempt) (stop func()) {
 	if a.Timeout <= 0 {
 		return func() {}
 	}
 
 	// The attempt is valid only until the function returns, so the warning uses a copy.
-	attempt := tasks.Attempt{Task: &tasks.Task{Name: a.Task.Name}, ID: a.ID, N: a.N, Logger: a.Logger}
+	attempt := execution.Attempt{Task: &tasks.Task{Name: a.Task.Name}, ID: a.ID, N: a.N, Logger: a.Logger}
 	timeout := a.Timeout
 
 	timer := time.AfterFunc(min(timeout, math.MaxInt64-overrunAfter)+overrunAfter, func() {
@@ -72,7 +74,7 @@ func (f *faultLog) watchTimeout(a *tasks.Attempt) (stop func()) {
 
 // loggerFor returns the logger with which to report a fault. It returns nil if the attempt has no
 // logger, or if this kind of fault has been logged too often for the function.
-func (f *faultLog) loggerFor(a *tasks.Attempt, message string) *slog.Logger {
+func (f *faultLog) loggerFor(a *execution.Attempt, message string) *slog.Logger {
 	if a.Logger == nil {
 		return nil
 	}

@@ -10,10 +10,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
-func loggedAttempt(out *bytes.Buffer, name, arg string) *tasks.Attempt {
-	return &tasks.Attempt{
+func loggedAttempt(out *bytes.Buffer, name, arg string) *execution.Attempt {
+	return &execution.Attempt{
 		Task:   &tasks.Task{Kind: tasks.Function, Name: name, Args: args(arg)},
 		Logger: slog.New(slog.NewTextHandler(out, nil)),
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -25,15 +27,15 @@ var goodName = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // the length 
 // Functions can be added at any time.
 type Registry struct {
 	Middleware []tasks.Middleware // outermost first; must not change after the first Run
-	funcs      sync.Map           // a tasks.Handler for each name
+	funcs      sync.Map           // a Handler for each name
 	faults     faultLog
 }
 
 // NewRegistry returns a Registry with the functions that every agent has.
 func NewRegistry() *Registry {
 	r := &Registry{}
-	r.funcs.Store(Noop, tasks.Handler(noop))
-	r.funcs.Store(Echo, tasks.Handler(echo))
+	r.funcs.Store(Noop, noop)
+	r.funcs.Store(Echo, echo)
 	return r
 }
 
@@ -74,10 +76,10 @@ func (r *Registry) Names() (names []string) {
 }
 
 // Run calls the function that the task names. It returns when the function has returned.
-func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
+func (r *Registry) Run(ctx context.Context, a *execution.Attempt) (out tasks.Outcome) {
 	defer func() {
 		if out.Text != "" {
-			out.Text = tasks.OneLine(out.Text, MaxTextBytes)
+			out.Text = phrase.OneLine(out.Text, MaxTextBytes)
 		}
 	}()
 
@@ -99,10 +101,11 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 		return process.Failure(ctx, err)
 	}
 
-	handler := h.(tasks.Handler)
-	for _, m := range slices.Backward(r.Middleware) {
-		if IsUsers(t.Name) {
-			handler = m.Around(handler)
+	handler := h.(Handler)
+	if IsUsers(t.Name) {
+		ctx = newCallContext(ctx, a)
+		for _, m := range slices.Backward(r.Middleware) {
+			handler = around(m, handler)
 		}
 	}
 
@@ -129,7 +132,7 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 
 // call calls h. If h panics, call returns the panic as err, logs it, and writes the stack to the
 // attempt's standard error.
-func (r *Registry) call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, args []byte, enc tasks.Encoding) (value []byte, err error, panicked bool) {
+func (r *Registry) call(ctx context.Context, a *execution.Attempt, h Handler, args []byte, enc tasks.Encoding) (value []byte, err error, panicked bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)
@@ -140,7 +143,7 @@ func (r *Registry) call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, 
 			}
 		}
 	}()
-	value, err = h(ctx, a, args, enc)
+	value, err = h(ctx, args, enc)
 	return value, err, false
 }
 

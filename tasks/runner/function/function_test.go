@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -89,7 +90,7 @@ func TestRunOutcome(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var stderr bytes.Buffer
-			out := r.Run(t.Context(), &tasks.Attempt{Task: &c.task, Stderr: &stderr})
+			out := r.Run(t.Context(), &execution.Attempt{Task: &c.task, Stderr: &stderr})
 			if out.Code != c.code || !strings.HasPrefix(out.Text, c.text) || (c.text == "") != (out.Text == "") || strings.ContainsAny(out.Text, "\n\x1b") {
 				t.Errorf("Run = %v %q, want %v %q", out.Code, out.Text, c.code, c.text)
 			}
@@ -109,14 +110,14 @@ func TestRunOutcome(t *testing.T) {
 
 func TestPanicWithoutStandardError(t *testing.T) {
 	r := mustRegister(t, panicking)
-	if out := r.Run(t.Context(), &tasks.Attempt{Task: &tasks.Task{Name: "panic", Args: args(`""`)}}); out.Code != tasks.Panic {
+	if out := r.Run(t.Context(), &execution.Attempt{Task: &tasks.Task{Name: "panic", Args: args(`""`)}}); out.Code != tasks.Panic {
 		t.Errorf("Run = %+v", out)
 	}
 }
 
 func TestLongErrorIsCut(t *testing.T) {
 	r := mustRegister(t, fn("f", func(context.Context, any) (any, error) { return nil, errors.New(strings.Repeat("ü", 1<<20)) }))
-	out := r.Run(t.Context(), &tasks.Attempt{Task: &tasks.Task{Name: "f"}})
+	out := r.Run(t.Context(), &execution.Attempt{Task: &tasks.Task{Name: "f"}})
 	if n := len(out.Text); n < function.MaxTextBytes || n > function.MaxTextBytes+8 || !strings.HasSuffix(out.Text, "…") {
 		t.Errorf("text of %d bytes", n)
 	}
@@ -146,7 +147,7 @@ func TestStoppedFunctionHoldsSlotUntilItReturns(t *testing.T) {
 				ctx, cancel := context.WithCancelCause(t.Context())
 				begin := time.Now()
 				time.AfterFunc(time.Second, func() { cancel(c.cause) })
-				out := r.Run(ctx, &tasks.Attempt{Task: &tasks.Task{Name: "wait"}})
+				out := r.Run(ctx, &execution.Attempt{Task: &tasks.Task{Name: "wait"}})
 				if took := time.Since(begin); took != time.Minute+time.Second {
 					t.Errorf("Run took %v", took)
 				}
@@ -162,7 +163,7 @@ func TestEndedContextCallsNothing(t *testing.T) {
 	r := mustRegister(t, fn("f", func(context.Context, any) (any, error) { t.Error("it was called"); return nil, nil }))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if out := r.Run(ctx, &tasks.Attempt{Task: &tasks.Task{Name: "f"}}); out.Code != tasks.Cancelled {
+	if out := r.Run(ctx, &execution.Attempt{Task: &tasks.Task{Name: "f"}}); out.Code != tasks.Cancelled {
 		t.Errorf("Run = %+v", out)
 	}
 }
@@ -200,7 +201,7 @@ func TestNoopAllocatesNothing(t *testing.T) {
 	suite.LimitsAllocations(t)
 
 	r := function.NewRegistry()
-	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Added: tasks.Added{Packed: []byte{0xc0}}}}
+	a := &execution.Attempt{Task: &tasks.Task{Name: function.Noop, Added: tasks.Added{Packed: []byte{0xc0}}}}
 	if n := testing.AllocsPerRun(100, func() { r.Run(t.Context(), a) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -208,7 +209,7 @@ func TestNoopAllocatesNothing(t *testing.T) {
 
 func BenchmarkNoop(b *testing.B) {
 	r := function.NewRegistry()
-	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Added: tasks.Added{Packed: []byte{0xc0}}}}
+	a := &execution.Attempt{Task: &tasks.Task{Name: function.Noop, Added: tasks.Added{Packed: []byte{0xc0}}}}
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
 	b.ReportAllocs()

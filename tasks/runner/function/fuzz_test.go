@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -59,7 +60,7 @@ func FuzzRun(f *testing.F) {
 			}
 		}
 		defer bounds.Check(t)()
-		o := r.Run(t.Context(), &tasks.Attempt{Task: &task})
+		o := r.Run(t.Context(), &execution.Attempt{Task: &task})
 		if strings.ContainsAny(o.Text, "\n\x00\x1b") || len(o.Text) > function.MaxTextBytes+10 {
 			t.Errorf("the text is not one line: %q", o.Text)
 		}

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/taskfs"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func newMirrors(cfg *Config) *dircache.Cache {
@@ -114,5 +114,5 @@ func (r *Runner) giveToUser(_ context.Context, b *dircache.Build) error {
 // labelOf returns a repository's URL for display. It drops the query, which may contain a token.
 func labelOf(url string) string {
 	url, _, _ = strings.Cut(url, "?")
-	return tasks.OneLine(url, 100)
+	return phrase.OneLine(url, 100)
 }

@@ -12,12 +12,13 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // runInEnvironment runs an attempt in its own copy of a cached environment that is built on the
 // clone. started reports whether the environment became ready, in which case one of the task's
 // commands may have run.
-func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url string, do inClone) (out tasks.Outcome, started bool) {
+func (r *Runner) runInEnvironment(ctx context.Context, a *execution.Attempt, url string, do inClone) (out tasks.Outcome, started bool) {
 	if r.cfg.Cache == nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker doesn't support setups or images"}, false
 	}
@@ -36,7 +37,7 @@ func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url str
 
 // findCommit returns the commit that the task's ref currently points to, or the outcome of a
 // failure. If the ref is a full commit id, it doesn't run git.
-func (r *Runner) findCommit(ctx context.Context, a *tasks.Attempt, url string) (commit string, out tasks.Outcome) {
+func (r *Runner) findCommit(ctx context.Context, a *execution.Attempt, url string) (commit string, out tasks.Outcome) {
 	if fullID(a.Task.Ref) {
 		return a.Task.Ref, out
 	}
@@ -60,7 +61,7 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 		return j.checkout(url, commit, j.keptTree, 1)
 	})
 
-	update := func(ctx context.Context, a *tasks.Attempt, kept environment.Kept) environment.Source {
+	update := func(ctx context.Context, a *execution.Attempt, kept environment.Kept) environment.Source {
 		for _, c := range kept.Clones {
 			writeNote(a, c.Note)
 		}
@@ -82,10 +83,10 @@ func cloningTask(t *tasks.Task) *tasks.Task {
 
 // filler returns a function for environment.Source.Fill that calls do with a new job, and returns
 // the clones that the job has kept.
-func (r *Runner) filler(t *tasks.Task, do func(*job) error) func(context.Context, *tasks.Attempt, *workdir.Dir) ([]environment.Clone, error) {
+func (r *Runner) filler(t *tasks.Task, do func(*job) error) func(context.Context, *execution.Attempt, *workdir.Dir) ([]environment.Clone, error) {
 	kept := cloningTask(t)
 
-	return func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
+	return func(ctx context.Context, a *execution.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 		cloning := *a
 		cloning.Task = kept
 

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/dircache"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // outcomeError is an error that carries the complete outcome of the attempt that it ends.
@@ -74,7 +75,7 @@ func (e *gitError) line() string {
 	case last == "":
 		return fmt.Sprintf("exit status %d", e.exit)
 	}
-	return tasks.OneLine(last, 300)
+	return phrase.OneLine(last, 300)
 }
 
 // The messages of git, curl and ssh, in lower case, by their cause.

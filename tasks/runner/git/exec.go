@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -77,7 +78,7 @@ var fromAgent = []string{
 type job struct {
 	r   *Runner
 	ctx context.Context
-	a   *tasks.Attempt
+	a   *execution.Attempt
 	dir *workdir.Dir // the attempt's directory, in which the runner's git runs
 
 	mirrors []*mirror // kept in the cache until releaseMirrors
@@ -91,7 +92,7 @@ type job struct {
 	misread string // the first construct that the shell will misread (bashrun.Choose)
 }
 
-func (r *Runner) newJob(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) *job {
+func (r *Runner) newJob(ctx context.Context, a *execution.Attempt, d *workdir.Dir) *job {
 	return &job{r: r, ctx: ctx, a: a, dir: d}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/bashrun"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/kept"
@@ -70,7 +71,7 @@ func New(cfg Config) *Runner {
 }
 
 // Run runs the attempt and returns when none of its processes runs any more.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	var cloned time.Time
 	var misread string
 	out := r.Enter(ctx, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
@@ -100,7 +101,7 @@ func IsCommit(ref string) bool { return fullID(ref) }
 
 // Enter checks out the task's repository, and calls do in the clone. As in workdir.Run, the inputs
 // are placed first, and the outputs are collected afterwards.
-func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.Outcome {
+func (r *Runner) Enter(ctx context.Context, a *execution.Attempt, do inClone) tasks.Outcome {
 	url, err := r.check(a.Task)
 	if err != nil {
 		return process.Failure(ctx, err)
@@ -127,7 +128,7 @@ func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.
 }
 
 // runInOwnClone runs an attempt in a clone that is made for it.
-func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string, do inClone) tasks.Outcome {
+func (r *Runner) runInOwnClone(ctx context.Context, a *execution.Attempt, url string, do inClone) tasks.Outcome {
 	at := *a
 	if a.Task.Dir == "" {
 		at.Task = withoutFiles(a.Task)

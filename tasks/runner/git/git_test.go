@@ -19,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -155,8 +156,8 @@ func (w *worker) shell(url, ref, line string) result {
 	return w.run(w.t.Context(), tasks.Task{Kind: tasks.Git, URL: url, Ref: ref, Shell: line})
 }
 
-func attempt(task *tasks.Task, out, errs *buffer) *tasks.Attempt {
-	return &tasks.Attempt{Task: task, ID: newID(), N: 1, Slots: 1, Node: "n1", Stdout: out, Stderr: errs,
+func attempt(task *tasks.Task, out, errs *buffer) *execution.Attempt {
+	return &execution.Attempt{Task: task, ID: newID(), N: 1, Slots: 1, Node: "n1", Stdout: out, Stderr: errs,
 		Keep: func(path string) (tasks.Content, error) {
 			b, err := os.ReadFile(path)
 			return tasks.Content{Inline: b}, err

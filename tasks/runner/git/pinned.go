@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
@@ -48,7 +49,7 @@ func (u *runUpdates) lookUp(key cloneKey) *runUpdate {
 
 // updateForRun updates the mirror for a task with PinnedKey, once for all tasks of its run. A
 // failure only causes a warning, because the worker may already have the commit.
-func (r *Runner) updateForRun(ctx context.Context, a *tasks.Attempt, url string) {
+func (r *Runner) updateForRun(ctx context.Context, a *execution.Attempt, url string) {
 	update := r.updates.lookUp(keyOf(a))
 	select {
 	case update.turn <- struct{}{}:
@@ -90,13 +91,13 @@ func (j *job) updateExisting(url string) error {
 }
 
 // noteOldRefs tells the user of an attempt why its branches and tags may be outdated.
-func noteOldRefs(a *tasks.Attempt, failure *tasks.Outcome) {
+func noteOldRefs(a *execution.Attempt, failure *tasks.Outcome) {
 	warnOfEarlierFetch(a, "branches and tags", failure.Text)
 }
 
 // warnOfEarlierFetch writes to the task's standard error that refs may be outdated, and why. The command line prints that stream
 // as it is, so the labels and line breaks are added here.
-func warnOfEarlierFetch(a *tasks.Attempt, refs, reason string) {
+func warnOfEarlierFetch(a *execution.Attempt, refs, reason string) {
 	reason = strings.ReplaceAll(reason, "; hint: ", "\nscagent: hint: ")
 	fmt.Fprintf(a.Stderr, "scagent: warning: using %s from an earlier fetch\nscagent: note: %s\n", refs, reason)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const (
@@ -75,7 +76,7 @@ func (m *mirrorRefs) forget(url string) {
 }
 
 // currentRefs returns the refs that a new clone would have, or the outcome of a failure.
-func (r *Runner) currentRefs(ctx context.Context, a *tasks.Attempt, c *environment.Clone) (string, tasks.Outcome) {
+func (r *Runner) currentRefs(ctx context.Context, a *execution.Attempt, c *environment.Clone) (string, tasks.Outcome) {
 	list := r.refs.lookUp(c.URL)
 	select {
 	case list.turn <- struct{}{}:
@@ -104,7 +105,7 @@ func (r *Runner) currentRefs(ctx context.Context, a *tasks.Attempt, c *environme
 
 // withMirrors calls do with a job that uses only mirrors, and needs no work tree. It returns the
 // zero Outcome on success.
-func (r *Runner) withMirrors(ctx context.Context, a *tasks.Attempt, do func(*job) error) tasks.Outcome {
+func (r *Runner) withMirrors(ctx context.Context, a *execution.Attempt, do func(*job) error) tasks.Outcome {
 	bare := *a
 	bare.Task = &tasks.Task{Kind: tasks.Git}
 	bare.Stdin = nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // A repository's branches and tags may change while a clone of it is cached in an environment. The
@@ -31,7 +32,7 @@ type outdatedClone struct {
 // refsLayer returns the source of a layer that updates the branches and tags of the cached clones
 // in the directory sub. It returns the zero Source if they are current. It implements
 // environment.Source.Update.
-func (r *Runner) refsLayer(ctx context.Context, a *tasks.Attempt, kept environment.Kept, sub string) environment.Source {
+func (r *Runner) refsLayer(ctx context.Context, a *execution.Attempt, kept environment.Kept, sub string) environment.Source {
 	outdated := r.findOutdated(ctx, a, kept)
 	if len(outdated) == 0 {
 		return environment.Source{}
@@ -61,7 +62,7 @@ func (r *Runner) refsLayer(ctx context.Context, a *tasks.Attempt, kept environme
 // findOutdated returns the cached clones whose refs differ from what a new clone would have. Refs
 // that the setup wrote keep their values. A clone is skipped entirely if the setup rewrote
 // packedRefs, as git gc does.
-func (r *Runner) findOutdated(ctx context.Context, a *tasks.Attempt, kept environment.Kept) (outdated []outdatedClone) {
+func (r *Runner) findOutdated(ctx context.Context, a *execution.Attempt, kept environment.Kept) (outdated []outdatedClone) {
 	for _, c := range kept.Clones {
 		refs, out := r.currentRefs(ctx, a, &c)
 		if ctx.Err() != nil {

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // maxRemembered is the number of runs whose clones are remembered. All are forgotten when there are more.
@@ -27,13 +28,13 @@ type clones struct {
 	names map[cloneKey][]string // the top-level file names in each work tree
 }
 
-func keyOf(a *tasks.Attempt) cloneKey {
+func keyOf(a *execution.Attempt) cloneKey {
 	return cloneKey{run: a.Run, url: a.Task.URL, commit: a.Task.Ref, noSubmodules: a.Task.NoSubmodules}
 }
 
 // remember records the top-level files of an attempt's new work tree. It must be called before the
 // inputs are placed.
-func (c *clones) remember(a *tasks.Attempt, tree string) {
+func (c *clones) remember(a *execution.Attempt, tree string) {
 	if !fullID(a.Task.Ref) {
 		return
 	}
@@ -59,7 +60,7 @@ func (c *clones) remember(a *tasks.Attempt, tree string) {
 // canShare reports whether a may use a shared clone. That requires that an earlier task of the run
 // made the same clone, and that no input can collide with its files. In a shared clone such an
 // input would replace the file, whereas a task without a setup must fail.
-func (c *clones) canShare(a *tasks.Attempt) bool {
+func (c *clones) canShare(a *execution.Attempt) bool {
 	t := a.Task
 	if t.Dir != "" || t.Tree != nil {
 		return false
@@ -78,6 +79,6 @@ func (c *clones) canShare(a *tasks.Attempt) bool {
 
 // sharesClone reports whether an attempt without a setup or an image should run in an overlay on a
 // shared clone. Without overlays there is no gain, because a new clone is as cheap as a copy.
-func (r *Runner) sharesClone(a *tasks.Attempt) bool {
+func (r *Runner) sharesClone(a *execution.Attempt) bool {
 	return r.cfg.Overlays != nil && r.clones.canShare(a) && r.cfg.Overlays()
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // checkout makes a work tree of a ref of a repository, with its submodules. The origin of the work
@@ -67,7 +69,7 @@ func (j *job) workTree(m *mirror, commit, tree string) error {
 }
 
 // writeNote writes a line to the standard error of an attempt, unless note is empty.
-func writeNote(a *tasks.Attempt, note string) {
+func writeNote(a *execution.Attempt, note string) {
 	if note != "" {
 		fmt.Fprintf(a.Stderr, "scagent: warning: %s\n", note)
 	}
@@ -109,5 +111,5 @@ func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 	}
 
 	n := strings.Count(pointers, "\x00")
-	return fmt.Sprintf("%d LFS %s downloaded: %s", n, tasks.Plural(n, "file wasn't", "files weren't"), reason), nil
+	return fmt.Sprintf("%d LFS %s downloaded: %s", n, phrase.Plural(n, "file wasn't", "files weren't"), reason), nil
 }

@@ -8,12 +8,13 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestCallsShareAProcessAndKeepTheirOwnOutputAndVariables(t *testing.T) {
 	inBothLanguages(t, func(t *testing.T, r *rig) {
 		r.want("1", "count")
-		got := r.shell(`cat; echo $SCAGENT_ATTEMPT $X; echo e >&2`, func(a *tasks.Attempt) {
+		got := r.shell(`cat; echo $SCAGENT_ATTEMPT $X; echo e >&2`, func(a *execution.Attempt) {
 			a.Task.Env = map[string]string{"X": "a=é"}
 			a.Task.Callee.OwnEnv = []string{"X"}
 		})
@@ -69,7 +70,7 @@ func TestFailuresHaveOneLineAndKeepTheProcess(t *testing.T) {
 		r.wantFailure(tasks.Failed, "the result is not JSON", "run", r.code("{1}", "1n"))
 		r.wantFailure(tasks.Failed, "the result is not JSON", "run", r.code("[{1}]", "[new Set([1])]"))
 		r.wantFailure(tasks.Failed, "upload it with -in", "run", r.code(`__import__("absent")`, `require("absent")`))
-		r.wantFailure(tasks.Failed, "absent: no such file", "f", func(a *tasks.Attempt) { a.Task.Callee.File = "absent" })
+		r.wantFailure(tasks.Failed, "absent: no such file", "f", func(a *execution.Attempt) { a.Task.Callee.File = "absent" })
 		r.wantFailure(tasks.Failed, "SyntaxError", "f", module("bad"+files[r.kind], "("))
 		r.want("2", "count")
 	})
@@ -78,10 +79,10 @@ func TestFailuresHaveOneLineAndKeepTheProcess(t *testing.T) {
 func TestUnfitInterpreterIsAFaultOfTheWorker(t *testing.T) {
 	inBothLanguages(t, func(t *testing.T, r *rig) {
 		for text, e := range map[string]edit{
-			" is ":                 func(a *tasks.Attempt) { a.Task.Callee.Version = "3.1" },
-			"absent was not found": func(a *tasks.Attempt) { a.Task.Interpreter = "absent" },
-			"false did not start":  func(a *tasks.Attempt) { a.Task.Interpreter = "false" },
-			"-setup or -env PATH": func(a *tasks.Attempt) {
+			" is ":                 func(a *execution.Attempt) { a.Task.Callee.Version = "3.1" },
+			"absent was not found": func(a *execution.Attempt) { a.Task.Interpreter = "absent" },
+			"false did not start":  func(a *execution.Attempt) { a.Task.Interpreter = "false" },
+			"-setup or -env PATH": func(a *execution.Attempt) {
 				a.Task.Interpreter, a.Env = "absent", map[string]string{"SCAGENT_RESOURCE_GPU": "0"}
 			},
 		} {
@@ -162,17 +163,17 @@ func TestNodeCanForkAndStartThreads(t *testing.T) {
 }
 
 func gpu(numbers string) edit {
-	return func(a *tasks.Attempt) { a.Env = map[string]string{"SCAGENT_RESOURCE_GPU": numbers} }
+	return func(a *execution.Attempt) { a.Env = map[string]string{"SCAGENT_RESOURCE_GPU": numbers} }
 }
 
-func memory(bytes int64) edit { return func(a *tasks.Attempt) { a.MemoryBytes = bytes } }
+func memory(bytes int64) edit { return func(a *execution.Attempt) { a.MemoryBytes = bytes } }
 
 func TestProcessServesOnlyItsOwnKey(t *testing.T) {
 	r := newRig(t, tasks.Python)
 	differences := []edit{
-		func(a *tasks.Attempt) { a.Task.Inputs[0].Inline = append(a.Task.Inputs[0].Inline, '\n') },
-		func(a *tasks.Attempt) { a.Task.Owner = "ann" },
-		func(a *tasks.Attempt) { a.Task.Env = map[string]string{"A": "1"} },
+		func(a *execution.Attempt) { a.Task.Inputs[0].Inline = append(a.Task.Inputs[0].Inline, '\n') },
+		func(a *execution.Attempt) { a.Task.Owner = "ann" },
+		func(a *execution.Attempt) { a.Task.Env = map[string]string{"A": "1"} },
 		shared("data", ""), setup("true"), gpu("0"), memory(1 << 30),
 	}
 	for i, e := range differences {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -13,7 +14,7 @@ func TestFailedCallKeepsItsChanges(t *testing.T) {
 		tasks.Python: `os.system("echo trained >model") / 0`,
 		tasks.Node:   `require("fs").writeFileSync("model", "trained"); throw new Error("no plot")`,
 	}
-	inProject := func(a *tasks.Attempt) {
+	inProject := func(a *execution.Attempt) {
 		a.Task.Project = &tasks.Project{Path: "/missing/p"}
 		project.KeepChanges(a.Task)
 	}
@@ -22,7 +23,7 @@ func TestFailedCallKeepsItsChanges(t *testing.T) {
 		r.base = inProject
 
 		for name, always := range map[string]bool{project.KeptChanges: false, ".": true} {
-			got := r.wantFailure(tasks.Failed, "", "run", argument(savesAndFails[r.kind]), func(a *tasks.Attempt) { a.Task.Always = always })
+			got := r.wantFailure(tasks.Failed, "", "run", argument(savesAndFails[r.kind]), func(a *execution.Attempt) { a.Task.Always = always })
 			if len(got.Outputs) != 1 || got.Outputs[0].Name != name || !bytes.Contains(got.Outputs[0].Inline, []byte("trained")) {
 				t.Errorf("with Always=%t, the call returns %+v, want the model in %q", always, got.Outputs, name)
 			}

@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/taskfields"
 )
 
 func TestSharedPartHasItsFields(t *testing.T) {
-	shared := sharedPart(&tasks.Attempt{Task: taskfields.Full()})
+	shared := sharedPart(&execution.Attempt{Task: taskfields.Full()})
 	taskfields.Check(t, taskfields.WarmProcess, shared.Task)
 }
 
@@ -36,7 +37,7 @@ func TestEachFieldIsInKeyOrListed(t *testing.T) {
 			task.Env["NAME"] = "value"
 		}
 
-		key, _, err := (&Runner{}).keyOf(t.Context(), &tasks.Attempt{Task: task})
+		key, _, err := (&Runner{}).keyOf(t.Context(), &execution.Attempt{Task: task})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -83,7 +84,7 @@ func TestProcessLivesInAClone(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 
-	r.base = func(a *tasks.Attempt) { a.Task.URL = create.Dir }
+	r.base = func(a *execution.Attempt) { a.Task.URL = create.Dir }
 	checkFilesOfCalls(t, r)
 }
 
@@ -139,7 +140,7 @@ func TestProcessLivesInAnImage(t *testing.T) {
 	image := &tasks.Image{Variants: []tasks.ImageVariant{{Platform: tasks.Platform, Layers: []tasks.Content{content}}}}
 
 	for _, addShared := range []edit{shared("a/b/shared", "old\n"), setup(makeShared)} {
-		r.base = func(a *tasks.Attempt) {
+		r.base = func(a *execution.Attempt) {
 			a.Task.Image = image
 			addShared(a)
 		}
@@ -174,7 +175,7 @@ func TestOwnPartOfATreeNeedsNoNewProcess(t *testing.T) {
 		}
 		w.Close()
 
-		return func(a *tasks.Attempt) {
+		return func(a *execution.Attempt) {
 			a.Task.Tree = &tasks.Content{Inline: b.Bytes()}
 			a.Task.Callee.OwnInputs = []string{own}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/tasks/runner/interpreter"
 )
@@ -37,7 +38,7 @@ type rig struct {
 	attempts uint32
 }
 
-type edit = func(*tasks.Attempt)
+type edit = func(*execution.Attempt)
 
 func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config)) *rig {
 	if _, err := exec.LookPath(map[tasks.Kind]string{tasks.Python: "python3", tasks.Node: "node"}[kind]); err != nil {
@@ -62,7 +63,7 @@ func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config))
 	work.Environments = cache
 	repositories := git.New(git.Config{Config: work, MirrorRoot: filepath.Join(dir, "git"), AllowFile: true, Cache: cache})
 
-	r := &rig{t: t, kind: kind, pool: children.New(), root: work.Root, blobs: map[string][]byte{}, base: func(*tasks.Attempt) {}}
+	r := &rig{t: t, kind: kind, pool: children.New(), root: work.Root, blobs: map[string][]byte{}, base: func(*execution.Attempt) {}}
 	r.Runner = interpreter.New(work, r.pool, repositories)
 	t.Cleanup(func() {
 		r.pool.Close()
@@ -83,7 +84,7 @@ func inBothLanguages(t *testing.T, test func(*testing.T, *rig)) {
 	}
 }
 
-func (r *rig) attempt(name string, edits ...edit) *tasks.Attempt {
+func (r *rig) attempt(name string, edits ...edit) *execution.Attempt {
 	file := files[r.kind]
 	source, err := os.ReadFile(filepath.Join("testdata", file))
 	if err != nil {
@@ -91,7 +92,7 @@ func (r *rig) attempt(name string, edits ...edit) *tasks.Attempt {
 	}
 
 	r.attempts++
-	a := &tasks.Attempt{
+	a := &execution.Attempt{
 		Task:   &tasks.Task{Kind: r.kind, Name: name, Callee: &tasks.Callee{File: file}},
 		N:      r.attempts,
 		Stdout: new(bytes.Buffer),
@@ -158,11 +159,11 @@ func (r *rig) code(python, node string) edit {
 
 func argument(text string) edit {
 	encoded, _ := json.Marshal(text)
-	return func(a *tasks.Attempt) { a.Task.Args = append(a.Task.Args, encoded) }
+	return func(a *execution.Attempt) { a.Task.Args = append(a.Task.Args, encoded) }
 }
 
 func shared(name, text string) edit {
-	return func(a *tasks.Attempt) {
+	return func(a *execution.Attempt) {
 		a.Task.Inputs = append(a.Task.Inputs, tasks.Input{Name: name, Content: tasks.Content{Inline: []byte(text)}})
 	}
 }
@@ -170,7 +171,7 @@ func shared(name, text string) edit {
 // own adds an input of this call alone, which travels by hash.
 func (r *rig) own(name, text string) edit {
 	r.blobs[text] = []byte(text)
-	return func(a *tasks.Attempt) {
+	return func(a *execution.Attempt) {
 		a.Task.Inputs = append(a.Task.Inputs, tasks.Input{Name: name, Content: tasks.Content{Blob: text, Size: int64(len(text))}})
 		a.Task.Callee.OwnInputs = append(a.Task.Callee.OwnInputs, name)
 	}
@@ -178,16 +179,18 @@ func (r *rig) own(name, text string) edit {
 
 // module replaces the file to load.
 func module(name, source string) edit {
-	return func(a *tasks.Attempt) {
+	return func(a *execution.Attempt) {
 		shared(name, source)(a)
 		a.Task.Callee.File = name
 	}
 }
 
 func setup(line string) edit {
-	return func(a *tasks.Attempt) { a.Task.Setup = &tasks.Setup{Line: line, Apart: true} }
+	return func(a *execution.Attempt) { a.Task.Setup = &tasks.Setup{Line: line, Apart: true} }
 }
 
-func outputs(patterns ...string) edit { return func(a *tasks.Attempt) { a.Task.Outputs = patterns } }
+func outputs(patterns ...string) edit {
+	return func(a *execution.Attempt) { a.Task.Outputs = patterns }
+}
 
 var nobody = &process.User{Name: "nobody", UID: 65534, GID: 65534}

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // Once a group of calls exceeds either of these limits, callGroup starts no more of its calls.
@@ -21,7 +22,7 @@ const (
 // callGroup runs a task that is a group of calls (see opaque.IsGroup), with one call for each
 // element of Args. It cleans the directory between calls, and returns their values as a JSON array.
 // It stops early after a failure, or at maxGroupTime or maxGroupBytes.
-func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt) tasks.Outcome {
+func (h *home) callGroup(ctx context.Context, w *children.Warm, a *execution.Attempt) tasks.Outcome {
 	env, err := encodeEnv(a)
 	if err != nil {
 		return process.Failure(ctx, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/processor"
 )
 
@@ -25,7 +26,7 @@ func isHashSeed(entry string) bool { return strings.HasPrefix(entry, hashSeedVar
 
 // addHashSeed sets PYTHONHASHSEED for the process of h to the seed of a's run. It does so only for
 // calls from a Python executor, and only if no seed is set yet.
-func (r *Runner) addHashSeed(h *home, a *tasks.Attempt) {
+func (r *Runner) addHashSeed(h *home, a *execution.Attempt) {
 	if r.usesSeedOfRun(a.Task) && !slices.ContainsFunc(h.spec.Env, isHashSeed) {
 		h.spec.Env = append(h.spec.Env, hashSeedVariable+"="+opaque.HashSeed(a.Run), hideVariable+"="+hashSeedVariable)
 	}
@@ -51,7 +52,7 @@ func (r *Runner) usesSeedOfRun(t *tasks.Task) bool {
 // withSeedAsOwnVariable keeps a task's PYTHONHASHSEED from forcing a new process. If the task sets
 // the seed that its process would have anyway, it returns a copy of a that treats the variable as
 // per-call (Callee.OwnEnv). Otherwise it returns a.
-func (r *Runner) withSeedAsOwnVariable(a *tasks.Attempt) *tasks.Attempt {
+func (r *Runner) withSeedAsOwnVariable(a *execution.Attempt) *execution.Attempt {
 	seed, isSet := a.Task.Env[hashSeedVariable]
 	if !isSet || seed != opaque.HashSeed(a.Run) || !r.usesSeedOfRun(a.Task) {
 		return a

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // home is the work directory of an interpreter process. A goroutine waits inside workdir.Run until
@@ -39,7 +40,7 @@ type home struct {
 }
 
 // enter prepares the directory of a process for a. If that fails, it returns nil and the outcome.
-func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outcome) {
+func (r *Runner) enter(ctx context.Context, a *execution.Attempt) (*home, tasks.Outcome) {
 	h := &home{units: unitsOf(a), leave: make(chan struct{}), left: make(chan tasks.Outcome, 1)}
 	h.workFor(a)
 
@@ -86,7 +87,7 @@ func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outc
 }
 
 // call makes a call in w, the process of h.
-func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) tasks.Outcome {
+func (h *home) call(ctx context.Context, w *children.Warm, a *execution.Attempt, input []byte) tasks.Outcome {
 	shutDoor := h.admitVisits(ctx, a)
 	defer shutDoor()
 
@@ -103,12 +104,12 @@ func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, inp
 
 // send passes input to w and returns the outcome. The result is accepted only if the process was
 // able to read all the files that it needed from its image.
-func (h *home) send(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) tasks.Outcome {
+func (h *home) send(ctx context.Context, w *children.Warm, a *execution.Attempt, input []byte) tasks.Outcome {
 	return environment.GuardReads(ctx, a, h.spec, func() tasks.Outcome { return w.Call(ctx, a, input) })
 }
 
 // workFor makes process.Measure report the process's CPU and memory use as belonging to a.
-func (h *home) workFor(a *tasks.Attempt) {
+func (h *home) workFor(a *execution.Attempt) {
 	marks := workdir.Marks(a)
 	h.task.Store(&marks)
 }
@@ -125,7 +126,7 @@ func (h *home) Close() {
 
 // sharedPart returns a copy of a with only what all calls in a process share. It removes the
 // arguments, the outputs, and the call's own inputs and variables.
-func sharedPart(a *tasks.Attempt) *tasks.Attempt {
+func sharedPart(a *execution.Attempt) *execution.Attempt {
 	t := *a.Task
 	t.PackOutputs = packsOutputs(&t)
 	t.Args = nil
@@ -157,7 +158,7 @@ func isOwnVariable(t *tasks.Task, name string) bool { return slices.Contains(t.C
 // withSeparableInputs checks whether the call's own inputs (Callee.OwnInputs) are needed before the
 // call starts, by the setup or as the file to load. If so, it returns a copy of a in which all
 // inputs are shared. Otherwise it returns a.
-func withSeparableInputs(a *tasks.Attempt) *tasks.Attempt {
+func withSeparableInputs(a *execution.Attempt) *execution.Attempt {
 	callee := a.Task.Callee
 	setupSeesThem := a.Task.Setup != nil && !a.Task.Setup.Apart && len(callee.OwnInputs) > 0
 	if !setupSeesThem && !workdir.IsOwnInput(callee, callee.File) {

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/processor"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/runner/git"
@@ -25,7 +26,7 @@ var seed = maphash.MakeSeed()
 // keyOf returns a key that is equal for all attempts that the same process can serve. The key
 // includes secret variables, so a process serves only calls with the same secrets. ownInTree
 // reports whether Task.Tree contains any inputs that belong only to this call.
-func (r *Runner) keyOf(ctx context.Context, a *tasks.Attempt) (_ string, ownInTree bool, err error) {
+func (r *Runner) keyOf(ctx context.Context, a *execution.Attempt) (_ string, ownInTree bool, err error) {
 	t := a.Task
 	k := make(key, 0, 512)
 
@@ -100,7 +101,7 @@ func (k *key) addInput(in *tasks.Input) {
 }
 
 // addEnvironment adds the repository, the home, the mounts, the image and the setup.
-func (k *key) addEnvironment(a *tasks.Attempt) {
+func (k *key) addEnvironment(a *execution.Attempt) {
 	t := a.Task
 	k.addTexts(t.URL, t.Ref, t.Notes[git.PinnedKey], strconv.FormatBool(t.NoSubmodules))
 	if t.URL != "" && !git.IsCommit(t.Ref) {

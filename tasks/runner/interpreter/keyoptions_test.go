@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestOptionsOfEnvironmentNeedTheirOwnProcess(t *testing.T) {
 	mounts := []tasks.Mount{{Dir: "/data"}}
 	names := map[string]string{} // by key
 
-	for name, a := range map[string]tasks.Attempt{
+	for name, a := range map[string]execution.Attempt{
 		"no option":             {Task: &tasks.Task{}},
 		"host home":             {Task: &tasks.Task{HostHome: true}},
 		"own home":              {Task: &tasks.Task{OwnHome: true}},

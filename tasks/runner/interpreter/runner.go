@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/tasks/store/inprocess"
@@ -32,14 +33,14 @@ func New(cfg workdir.Config, processes *children.Pool, repositories *git.Runner)
 }
 
 // Run runs the attempt. It returns when the function has returned, or its process has ended.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.Task.Project == nil {
 		return r.run(ctx, a)
 	}
 	return r.cfg.Projects.CheckPath(ctx, a.Task, func(ctx context.Context, _ bool) tasks.Outcome { return r.run(ctx, a) })
 }
 
-func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
+func (r *Runner) run(ctx context.Context, a *execution.Attempt) (out tasks.Outcome) {
 	a = r.withSeedAsOwnVariable(withSeparableInputs(a))
 	input, err := encodeCall(a)
 	if err != nil {
@@ -77,7 +78,7 @@ func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 }
 
 // callAndCollect makes the call of a in w, whose directory has its inputs.
-func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) (out tasks.Outcome) {
+func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *execution.Attempt, input []byte) (out tasks.Outcome) {
 	h := w.Home.(*home)
 	r.writeOutUnlessLazy(a.Task, h)
 
@@ -108,7 +109,7 @@ func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.
 
 // acquire returns an idle process with the given key. If there is none, it starts one, and also
 // returns the outcome of loading the task's file. If that fails, the process is nil.
-func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*children.Warm, tasks.Outcome) {
+func (r *Runner) acquire(ctx context.Context, a *execution.Attempt, key string) (*children.Warm, tasks.Outcome) {
 	w := r.processes.TakeBest(key, func(w *children.Warm) int64 { return r.keptBytes(a.Task, w.Home.(*home)) })
 	if w == nil {
 		return r.start(ctx, a, key)
@@ -129,7 +130,7 @@ func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*ch
 
 // release returns w to the pool after the call of a, provided that the process is still usable and
 // its directory can be reset. Otherwise it ends the process.
-func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, out *tasks.Outcome) {
+func release(ctx context.Context, w *children.Warm, a *execution.Attempt, out *tasks.Outcome) {
 	if kept.IsFailure(out.Code) && kept.Of(ctx, a) != nil {
 		h := w.Home.(*home)
 		w.Home = nil // so that End doesn't remove the directory
@@ -169,7 +170,7 @@ const separator = "\x00"
 
 // encodeEnv encodes the call's environment variables, which form the last fields of the input for
 // the loop.
-func encodeEnv(a *tasks.Attempt) ([]byte, error) {
+func encodeEnv(a *execution.Attempt) ([]byte, error) {
 	env, err := workdir.CallEnv(a)
 	if err != nil {
 		return nil, err
@@ -183,7 +184,7 @@ func encodeEnv(a *tasks.Attempt) ([]byte, error) {
 }
 
 // encodeCall returns the input of a call for the loop.
-func encodeCall(a *tasks.Attempt) ([]byte, error) {
+func encodeCall(a *execution.Attempt) ([]byte, error) {
 	env, err := encodeEnv(a)
 	if err != nil {
 		return nil, err
@@ -210,7 +211,7 @@ func (r *Runner) EndIdle() { r.processes.Evict(func(*children.Warm) bool { retur
 // kind. It ends the ones that use one of a's GPUs or other numbered resources and, if a needs
 // memory, the ones that don't fit into freeMemoryBytes. Interpreters that could serve a itself are
 // kept.
-func (r *Runner) MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64) {
+func (r *Runner) MakeRoom(ctx context.Context, a *execution.Attempt, freeMemoryBytes int64) {
 	var key string
 	if a.Task.Callee != nil {
 		key, _, _ = r.keyOf(ctx, r.withSeedAsOwnVariable(withSeparableInputs(a))) // Run reports the error
@@ -237,7 +238,7 @@ func (r *Runner) MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes
 }
 
 // unitsOf returns the numbered resources of an attempt, such as "GPU 1".
-func unitsOf(a *tasks.Attempt) (units []string) {
+func unitsOf(a *execution.Attempt) (units []string) {
 	for variable, numbers := range a.Env {
 		name, isResource := strings.CutPrefix(variable, "SCAGENT_RESOURCE_")
 		if !isResource || strings.EqualFold(name, tasks.Memory) {

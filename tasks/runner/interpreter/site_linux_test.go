@@ -6,11 +6,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 func TestOwnHomeIsResetAfterEachCall(t *testing.T) {
 	r := newRig(t, tasks.Python)
-	r.base = func(a *tasks.Attempt) { a.Task.OwnHome = true }
+	r.base = func(a *execution.Attempt) { a.Task.OwnHome = true }
 
 	for range 2 {
 		r.shell("test ! -e ~/cache && touch ~/cache && test ! -e cache")

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 
 // start starts a new process and has it load the task's file. It returns the process and the
 // outcome of loading. If that fails, the process is nil.
-func (r *Runner) start(ctx context.Context, a *tasks.Attempt, key string) (*children.Warm, tasks.Outcome) {
+func (r *Runner) start(ctx context.Context, a *execution.Attempt, key string) (*children.Warm, tasks.Outcome) {
 	h, out := r.enter(ctx, a)
 	if h == nil {
 		return nil, out
@@ -52,7 +53,7 @@ func (r *Runner) start(ctx context.Context, a *tasks.Attempt, key string) (*chil
 // loadInFirstFitting tries each candidate interpreter in turn, and loads the task's file in the
 // first that exists and has the right version. If there is none, the outcome blames the worker
 // rather than the task.
-func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *home) (*children.Warm, tasks.Outcome) {
+func (r *Runner) loadInFirstFitting(ctx context.Context, a *execution.Attempt, h *home) (*children.Warm, tasks.Outcome) {
 	lang := languages[a.Task.Kind]
 	programs := lang.programs(a.Task, h)
 	if a.Task.Interpreter != "" {
@@ -93,7 +94,7 @@ func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *ho
 }
 
 // load starts one interpreter, and has it load the task's file.
-func (r *Runner) load(ctx context.Context, a *tasks.Attempt, h *home, g *children.Program) (*children.Warm, tasks.Outcome) {
+func (r *Runner) load(ctx context.Context, a *execution.Attempt, h *home, g *children.Program) (*children.Warm, tasks.Outcome) {
 	w, err := r.startProcess(a, h, g)
 	if err != nil {
 		out := process.Failure(ctx, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
@@ -56,7 +57,7 @@ type treeIndexes struct {
 }
 
 // of returns the index of the tree of an attempt.
-func (t *treeIndexes) of(ctx context.Context, a *tasks.Attempt) (treeIndex, error) {
+func (t *treeIndexes) of(ctx context.Context, a *execution.Attempt) (treeIndex, error) {
 	var content key
 	content.addContent(a.Task.Tree)
 
@@ -91,7 +92,7 @@ func (t *treeIndexes) remember(content string, index treeIndex) {
 	t.names += len(index)
 }
 
-func readIndex(ctx context.Context, a *tasks.Attempt) (treeIndex, error) {
+func readIndex(ctx context.Context, a *execution.Attempt) (treeIndex, error) {
 	if a.Preparing != nil {
 		a.Preparing("is downloading the task's files")
 	}

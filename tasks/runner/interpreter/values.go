@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/inprocess"
 )
@@ -24,7 +25,7 @@ func (r *Runner) KeepValuesIn(values *inprocess.Table) { r.values = values }
 
 // mayKeepValues reports whether the process for a may keep results in memory. It may not if it has
 // a memory limit, because they would count toward it.
-func (r *Runner) mayKeepValues(a *tasks.Attempt) bool {
+func (r *Runner) mayKeepValues(a *execution.Attempt) bool {
 	hasMemoryLimit := a.MemoryBytes > 0 || r.cfg.Limits.Memory > 0
 	if r.values == nil || hasMemoryLimit {
 		return false
@@ -34,7 +35,7 @@ func (r *Runner) mayKeepValues(a *tasks.Attempt) bool {
 
 // startProcess starts an interpreter for g. If the process may keep results in memory, it also gets
 // the pipes through which the agent reads them.
-func (r *Runner) startProcess(a *tasks.Attempt, h *home, g *children.Program) (*children.Warm, error) {
+func (r *Runner) startProcess(a *execution.Attempt, h *home, g *children.Program) (*children.Warm, error) {
 	if !r.mayKeepValues(a) {
 		return r.processes.Start(g)
 	}
@@ -80,7 +81,7 @@ func (r *Runner) isKept(in *tasks.Input, h *home) bool {
 // takeKept claims the inputs of a that are already in memory in the process of h. It returns a copy
 // of a without those inputs, and their blob names. It waits for the other inputs first, because the
 // task may still move to another worker until they are here.
-func (r *Runner) takeKept(ctx context.Context, a *tasks.Attempt, h *home) (_ *tasks.Attempt, taken []string, _ error) {
+func (r *Runner) takeKept(ctx context.Context, a *execution.Attempt, h *home) (_ *execution.Attempt, taken []string, _ error) {
 	if r.keptBytes(a.Task, h) == 0 {
 		return a, nil, nil
 	}
@@ -105,7 +106,7 @@ func (r *Runner) takeKept(ctx context.Context, a *tasks.Attempt, h *home) (_ *ta
 
 // awaitOtherInputs downloads the call's own inputs into the cache, except for any that are in
 // memory in the process of h.
-func (r *Runner) awaitOtherInputs(ctx context.Context, a *tasks.Attempt, h *home) error {
+func (r *Runner) awaitOtherInputs(ctx context.Context, a *execution.Attempt, h *home) error {
 	for _, in := range a.Task.Inputs {
 		isOwnFile := in.Blob != "" && slices.Contains(a.Task.Callee.OwnInputs, in.Name)
 		if !isOwnFile || r.isKept(&in, h) {
@@ -144,7 +145,7 @@ func (r *Runner) writeOutUnlessLazy(t *tasks.Task, h *home) {
 
 // callAndKeep runs a call whose result may stay in the process's memory. It returns the outcome
 // and, if the process kept the result, the result's name and size.
-func (r *Runner) callAndKeep(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) (tasks.Outcome, *tasks.Content) {
+func (r *Runner) callAndKeep(ctx context.Context, w *children.Warm, a *execution.Attempt, input []byte) (tasks.Outcome, *tasks.Content) {
 	h := w.Home.(*home)
 	name := blob.NewUnhashedName()
 	freeBytes := r.values.FreeBytes(h.values)

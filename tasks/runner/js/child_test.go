@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/js"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -84,7 +85,7 @@ func TestLongStepsAreStopped(t *testing.T) {
 					suite.Long(t)
 				}
 				ctx, cancel := context.WithCancelCause(t.Context())
-				out := inChild.Run(ctx, &tasks.Attempt{
+				out := inChild.Run(ctx, &execution.Attempt{
 					Task:   &tasks.Task{Source: source},
 					Stdout: onWrite(func() { cancel(&tasks.StopError{Reason: c.reason, After: time.Second}) }),
 				})
@@ -103,7 +104,7 @@ func TestLongStepsAreStopped(t *testing.T) {
 func TestCompilingIsStopped(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	out := inChild.Run(ctx, &tasks.Attempt{Task: &tasks.Task{Source: "10n**10n**9n"}})
+	out := inChild.Run(ctx, &execution.Attempt{Task: &tasks.Task{Source: "10n**10n**9n"}})
 	if out.Code != tasks.Timeout || out.Text != "timed out" {
 		t.Errorf("%v %q, want timeout", out.Code, out.Text)
 	}
@@ -118,7 +119,7 @@ func testManyShortScripts(t *testing.T, r *js.Runner) {
 			for i := range 125 {
 				var stdout bytes.Buffer
 				source := fmt.Sprintf("x=>{ console.log('%d of', x); return [x, %d] }", i%10, g)
-				out := r.Run(t.Context(), &tasks.Attempt{Task: &tasks.Task{Source: source, Args: args(fmt.Sprint(i))}, Stdout: &stdout})
+				out := r.Run(t.Context(), &execution.Attempt{Task: &tasks.Task{Source: source, Args: args(fmt.Sprint(i))}, Stdout: &stdout})
 				if string(out.Value) != fmt.Sprintf("[%d,%d]", i, g) || stdout.String() != fmt.Sprintf("%d of %d\n", i%10, i) {
 					t.Errorf("%d of %d: %v %q, value %s, stdout %q", i, g, out.Code, out.Text, out.Value, stdout.String())
 				}
@@ -140,14 +141,14 @@ func TestScriptsRunWithMinimumMemory(t *testing.T) {
 
 func TestCloseEndsScripts(t *testing.T) {
 	r := js.NewInChild(js.Config{})
-	out := r.Run(t.Context(), &tasks.Attempt{
+	out := r.Run(t.Context(), &execution.Attempt{
 		Task:   &tasks.Task{Source: "()=>{ console.log(); while(1){} }"},
 		Stdout: onWrite(r.Close),
 	})
 	if out.Code != tasks.Cancelled || out.Text != "stopped: the agent is closing" {
 		t.Errorf("%v %q", out.Code, out.Text)
 	}
-	if out := r.Run(t.Context(), &tasks.Attempt{Task: &tasks.Task{Source: "1"}}); out.Code != tasks.Cancelled {
+	if out := r.Run(t.Context(), &execution.Attempt{Task: &tasks.Task{Source: "1"}}); out.Code != tasks.Cancelled {
 		t.Errorf("after Close: %v %q", out.Code, out.Text)
 	}
 }
@@ -155,7 +156,7 @@ func TestCloseEndsScripts(t *testing.T) {
 func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
 		r := js.NewInChild(js.Config{})
-		if out := r.Run(b.Context(), &tasks.Attempt{Task: &tasks.Task{Source: "1"}}); out.Code != tasks.OK {
+		if out := r.Run(b.Context(), &execution.Attempt{Task: &tasks.Task{Source: "1"}}); out.Code != tasks.OK {
 			b.Fatal(out.Text)
 		}
 		r.Close()

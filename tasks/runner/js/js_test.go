@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/js"
 )
 
@@ -27,7 +28,7 @@ func args(list ...string) (out []json.RawMessage) {
 func ExampleRunner() {
 	r := js.NewInChild(js.Config{})
 	defer r.Close()
-	out := r.Run(context.Background(), &tasks.Attempt{
+	out := r.Run(context.Background(), &execution.Attempt{
 		Task: &tasks.Task{
 			Kind:   tasks.JS,
 			Source: `function(a,b,c){ console.log("Hello %s %s!",a,b); return c }`,
@@ -232,7 +233,7 @@ func testScriptIsInterrupted(t *testing.T, r *js.Runner) {
 			{tasks.StopTimeout, tasks.Timeout, "timed out after 1s"},
 		} {
 			ctx, cancel := context.WithCancelCause(t.Context())
-			out := r.Run(ctx, &tasks.Attempt{
+			out := r.Run(ctx, &execution.Attempt{
 				Task:   &tasks.Task{Source: source},
 				Stdout: onWrite(func() { cancel(&tasks.StopError{Reason: c.reason, After: time.Second}) }),
 			})
@@ -248,7 +249,7 @@ func TestTimeoutWithSlowReader(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		begin := time.Now()
-		out := inProcess.Run(ctx, &tasks.Attempt{
+		out := inProcess.Run(ctx, &execution.Attempt{
 			Task:   &tasks.Task{Source: "()=>{ while(1) console.log() }"},
 			Stdout: onWrite(func() { time.Sleep(time.Second) }), // a slow reader
 		})
@@ -263,7 +264,7 @@ func TestEndedContextRunsNothing(t *testing.T) { withEachRunner(t, testEndedCont
 func testEndedContextRunsNothing(t *testing.T, r *js.Runner) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	out := r.Run(ctx, &tasks.Attempt{
+	out := r.Run(ctx, &execution.Attempt{
 		Task:   &tasks.Task{Source: "()=>console.log()"},
 		Stdout: onWrite(func() { t.Error("it ran") }),
 	})
@@ -275,7 +276,7 @@ func testEndedContextRunsNothing(t *testing.T, r *js.Runner) {
 // With a child the panic reaches the worker, which recovers it.
 func TestWriterPanicEndsAttempt(t *testing.T) {
 	var stderr bytes.Buffer
-	out := inProcess.Run(t.Context(), &tasks.Attempt{
+	out := inProcess.Run(t.Context(), &execution.Attempt{
 		Task:   &tasks.Task{Source: "()=>{ try { console.log() } catch { } }"},
 		Stdout: onWrite(func() { panic("at the\ndisco") }), Stderr: &stderr,
 	})
@@ -292,7 +293,7 @@ func testAttemptsShareNothing(t *testing.T, r *js.Runner) {
 	for range 8 {
 		wg.Go(func() {
 			for range 50 {
-				out := r.Run(t.Context(), &tasks.Attempt{Task: task})
+				out := r.Run(t.Context(), &execution.Attempt{Task: task})
 				if string(out.Value) != `[1,1,"b","t1"]` {
 					t.Errorf("%v %q %s", out.Code, out.Text, out.Value)
 					return
@@ -307,7 +308,7 @@ func TestRandomIsSeededByAttempt(t *testing.T) { withEachRunner(t, testRandomIsS
 
 func testRandomIsSeededByAttempt(t *testing.T, r *js.Runner) {
 	random := func(id tasks.ID, n uint32) string {
-		return string(r.Run(t.Context(), &tasks.Attempt{ID: id, N: n, Task: &tasks.Task{Source: "()=>[Math.random(),Math.random()]"}}).Value)
+		return string(r.Run(t.Context(), &execution.Attempt{ID: id, N: n, Task: &tasks.Task{Source: "()=>[Math.random(),Math.random()]"}}).Value)
 	}
 	a := random(tasks.ID{1}, 1)
 	if b := random(tasks.ID{1}, 1); a != b {
@@ -333,7 +334,7 @@ func BenchmarkRun(b *testing.B) {
 				defer r.Close()
 				ctx, cancel := context.WithCancel(b.Context())
 				defer cancel()
-				a := &tasks.Attempt{Task: task}
+				a := &execution.Attempt{Task: task}
 				r.Run(ctx, a)
 				b.ReportAllocs()
 				for b.Loop() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/js"
 )
 
@@ -48,7 +49,7 @@ func run(t *testing.T, source string, args ...json.RawMessage) (out tasks.Outcom
 func runOn(t *testing.T, r *js.Runner, source string, args ...json.RawMessage) (out tasks.Outcome, stdout, stderr string) {
 	t.Helper()
 	var o, e bytes.Buffer
-	out = r.Run(t.Context(), &tasks.Attempt{Task: &tasks.Task{Kind: tasks.JS, Source: source, Args: args}, Stdout: &o, Stderr: &e})
+	out = r.Run(t.Context(), &execution.Attempt{Task: &tasks.Task{Kind: tasks.JS, Source: source, Args: args}, Stdout: &o, Stderr: &e})
 	if strings.ContainsAny(out.Text, "\n\x1b") {
 		t.Errorf("text of several lines: %q", out.Text)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/js/internal/child"
 )
 
@@ -32,7 +33,7 @@ func New(cfg Config) *Runner {
 }
 
 // Run runs the attempt. It returns when nothing of the attempt runs any more.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	s := &child.Script{Source: a.Task.Source, Args: a.Task.Args, Seed: seed(a)}
 	if r.children == nil {
 		return r.programs.evaluate(ctx, s, a.Stdout, a.Stderr)
@@ -41,7 +42,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 }
 
 // seed returns a seed for Math.random that is different for each attempt.
-func seed(a *tasks.Attempt) [2]uint64 {
+func seed(a *execution.Attempt) [2]uint64 {
 	return [2]uint64{
 		binary.BigEndian.Uint64(a.ID[:8]) ^ uint64(a.N),
 		binary.BigEndian.Uint64(a.ID[8:]),

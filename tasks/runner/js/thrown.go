@@ -9,7 +9,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -211,4 +211,4 @@ func explain(source string, err *SyntaxError) *SyntaxError {
 }
 
 // oneLine converts s to a single line of at most maxLineBytes, for the text of an outcome.
-func oneLine(s string) string { return tasks.OneLine(s, maxLineBytes) }
+func oneLine(s string) string { return phrase.OneLine(s, maxLineBytes) }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/taskfields"
 )
 
@@ -12,7 +13,7 @@ func TestTaskOfCallHasItsFields(t *testing.T) {
 	task.Content = nil // it would replace Packed
 	task.ArgInBlob = false
 
-	input, err := packRequest(t.Context(), &tasks.Attempt{Task: task})
+	input, err := packRequest(t.Context(), &execution.Attempt{Task: task})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,8 +9,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // maxLineBytes bounds the output in one line of the log.
@@ -60,6 +60,6 @@ func (r records) Write(record []byte) (int, error) {
 
 	var level slog.Level
 	level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey])) // on an error, the level stays Info
-	r.to.Log(context.Background(), level, tasks.Clean(fmt.Sprint(fields[slog.MessageKey])), attrs...)
+	r.to.Log(context.Background(), level, phrase.Clean(fmt.Sprint(fields[slog.MessageKey])), attrs...)
 	return len(record), nil
 }

@@ -17,8 +17,10 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -51,7 +53,7 @@ func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program 
 			OwnTimeout:    true,
 			Check:         check,
 			Crashed:       func(c *children.Crash) tasks.Outcome { return crashed(path, c) },
-			Output: func(a *tasks.Attempt) io.Writer {
+			Output: func(a *execution.Attempt) io.Writer {
 				logger.Info("worker: starting a shipped program",
 					"program", shortHash(hash), logs.Quoted("function", a.Task.Name), "node", a.CallerID, logs.Quoted("name", a.Caller))
 				return &lines{logger: logger, hash: hash}
@@ -62,7 +64,7 @@ func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program 
 
 // install copies the binary from the cache to g.path and verifies its hash, unless an earlier call
 // has done so.
-func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Content) error {
+func (g *program) install(ctx context.Context, a *execution.Attempt, c *tasks.Content) error {
 	select {
 	case g.installing <- struct{}{}:
 		defer func() { <-g.installing }()
@@ -119,7 +121,7 @@ func crashed(path string, c *children.Crash) tasks.Outcome {
 		return c.Outcome(context.Background())
 	}
 	if m := runtimeError.FindStringSubmatch(c.Output); m != nil {
-		return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(m[1], function.MaxTextBytes)}
+		return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + phrase.OneLine(m[1], function.MaxTextBytes)}
 	}
 	return tasks.Outcome{
 		Code: tasks.Exit,

@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/function"
 )
 
@@ -50,7 +51,7 @@ func (r *Runner) Close() {
 }
 
 // Run runs the attempt. It returns when the function has returned, or its process has ended.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	if a.Task.Ship == "" {
 		return r.registered.Run(ctx, a)
 	}

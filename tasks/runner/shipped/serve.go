@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/runner/function"
 )
 
@@ -33,7 +34,7 @@ type request struct {
 }
 
 // packRequest returns the input of the call for an attempt.
-func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+func packRequest(ctx context.Context, a *execution.Attempt) ([]byte, error) {
 	packed, err := function.Packed(ctx, a)
 	if err != nil {
 		return nil, err
@@ -115,7 +116,7 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 	}
 
 	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	o := h.functions.Run(ctx, &tasks.Attempt{
+	o := h.functions.Run(ctx, &execution.Attempt{
 		Task:     r.task(),
 		ID:       tasks.ID(r.Task),
 		Run:      tasks.ID(r.Run),

@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -126,14 +127,14 @@ var programs = sync.OnceValue(func() map[string]file {
 })
 
 // attempt returns a call of do in one of the programs.
-func attempt(version, in string) *tasks.Attempt {
+func attempt(version, in string) *execution.Attempt {
 	f := programs()[version]
 	t, _ := do.With(tasks.CallOptions{Ship: true}).Task(in)
 	t.Inputs = []tasks.Input{{Name: "program", Content: tasks.Content{Blob: f.hash}}}
 	open := func(context.Context, *tasks.Content) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(f.bytes)), nil
 	}
-	return &tasks.Attempt{Task: &t, Open: open, Stderr: new(bytes.Buffer)}
+	return &execution.Attempt{Task: &t, Open: open, Stderr: new(bytes.Buffer)}
 }
 
 // book is a log that the test can read while it is written.
@@ -173,7 +174,7 @@ func (f *fixture) Close() {
 }
 
 // value runs an attempt that must succeed.
-func (f *fixture) value(a *tasks.Attempt) (s string) {
+func (f *fixture) value(a *execution.Attempt) (s string) {
 	f.t.Helper()
 	out := f.Run(f.t.Context(), a)
 	if out.Code != tasks.OK || tasks.Unpack(out.Value, &s) != nil {
@@ -188,7 +189,7 @@ func (f *fixture) call(in string) string {
 }
 
 // begin runs an attempt until its function has logged "begun", and returns a function that stops it.
-func (f *fixture) begin(a *tasks.Attempt) (stop func(tasks.StopReason) tasks.Outcome) {
+func (f *fixture) begin(a *execution.Attempt) (stop func(tasks.StopReason) tasks.Outcome) {
 	ctx, cancel := context.WithCancelCause(f.t.Context())
 	var records book
 	a.Logger = slog.New(slog.NewTextHandler(&records, nil))
@@ -313,7 +314,7 @@ func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
 	unfetched, forged := attempt("v1", "pid"), attempt("v1", "pid")
 	unfetched.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) { return nil, io.ErrClosedPipe }
 	forged.Open = attempt("v2", "pid").Open
-	for name, a := range map[string]*tasks.Attempt{"not fetched": unfetched, "another hash": forged, "no program": attempt("broken", "pid")} {
+	for name, a := range map[string]*execution.Attempt{"not fetched": unfetched, "another hash": forged, "no program": attempt("broken", "pid")} {
 		if out := newFixture(t).Run(t.Context(), a); out.Code != tasks.Internal || out.Fault != tasks.FaultStart {
 			t.Errorf("%s: Run = %+v, want an attempt that never started", name, out)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/leftover"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // leftoversMarker, followed by a leftover.Set, names the file that contains the set's leftoverRecord
@@ -100,7 +101,7 @@ func (f Failures) Leave(ctx context.Context, l *Leftovers, path, name string) (t
 	if !isKnown {
 		set = s.addLeftoversLocked(leftoverRecord{Leftovers: *l, UnsyncedIn: currentBoot()})
 	}
-	e := &entry{path: to, size: st.Size(), cached: true, label: tasks.Shorten(name, 80)}
+	e := &entry{path: to, size: st.Size(), cached: true, label: phrase.Shorten(name, 80)}
 	set.add(blob, e, st)
 	s.addLocked(blob, e)
 	s.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/leftover"
 )
@@ -47,7 +48,7 @@ func inLeftoverBench(t *testing.T, cfg budget.Config, test func(*testing.T, *lef
 // fail leaves files of 4 KiB as a new job of a project, and returns their description.
 func (b *leftoverBench) fail(project string, names ...string) *Leftovers {
 	b.jobs++
-	id := tasks.ID{}.Plus(b.jobs)
+	id := taskid.Plus(tasks.ID{}, b.jobs)
 	l := &Leftovers{Set: leftover.NewSet(), Project: project, Job: id, Task: id, Until: time.Now().Add(time.Hour)}
 
 	ctx, attempt := b.budget.Begin(b.t.Context(), budget.RunID{})

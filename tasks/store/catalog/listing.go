@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // version is the version of the snapshot format.
@@ -126,7 +127,7 @@ func (l *Listing) Sizes() (packed, unpacked int64) {
 func Remedy(largest []DirSize) string {
 	var dirs []string
 	for _, d := range largest {
-		dirs = append(dirs, fmt.Sprintf("%s (%s)", tasks.OneLine(d.Path, 80), humanize.Bytes(uint64(d.Bytes))))
+		dirs = append(dirs, fmt.Sprintf("%s (%s)", phrase.OneLine(d.Path, 80), humanize.Bytes(uint64(d.Bytes))))
 	}
-	return "leave out directories with -image-exclude; note: the largest " + tasks.Plural(len(dirs), "is ", "are ") + strings.Join(dirs, ", ")
+	return "leave out directories with -image-exclude; note: the largest " + phrase.Plural(len(dirs), "is ", "are ") + strings.Join(dirs, ", ")
 }

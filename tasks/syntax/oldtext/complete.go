@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // CompleteCause adds the facts that an outcome has only as sentences, in text or in c itself. It
@@ -16,7 +17,7 @@ func CompleteCause(c *tasks.Cause, text string) *tasks.Cause {
 
 	cause := c.OrZero()
 	if cause.Omission == "" && strings.HasPrefix(text, "it has continued from a checkpoint that lacks files") {
-		cause.Omission = tasks.EarlierResultsMissingText
+		cause.Omission = phrase.EarlierResultsMissingText
 	}
 	if strings.Contains(cause.Omission, JoinedOutput) {
 		cause.JoinedOutput = true
@@ -35,7 +36,7 @@ func CompleteCause(c *tasks.Cause, text string) *tasks.Cause {
 	return &completed
 }
 
-// addFailedWorkers parses the text of an outcome that ends with tasks.NoWorkerLeftText.
+// addFailedWorkers parses the text of an outcome that ends with phrase.NoWorkerLeftText.
 func addFailedWorkers(c *tasks.Cause, text string) {
 	const start = " (on "
 

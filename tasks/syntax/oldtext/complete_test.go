@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 func TestCompleteCause(t *testing.T) {
@@ -15,20 +16,20 @@ func TestCompleteCause(t *testing.T) {
 	}{
 		"nothing to add": {text: "exit status 1"},
 		"earlier results": {
-			text:  tasks.EarlierResultsMissingText,
+			text:  phrase.EarlierResultsMissingText,
 			cause: tasks.Cause{Builds: "jq=a"},
-			want:  tasks.Cause{Builds: "jq=a", Omission: tasks.EarlierResultsMissingText},
+			want:  tasks.Cause{Builds: "jq=a", Omission: phrase.EarlierResultsMissingText},
 		},
 		"joined output": {
 			cause: tasks.Cause{Omission: JoinedOutput},
 			want:  tasks.Cause{Omission: JoinedOutput, JoinedOutput: true},
 		},
 		"no worker left": {
-			text: "setup failed (on n1, n2; with another error on n3" + tasks.NoWorkerLeftText,
+			text: "setup failed (on n1, n2; with another error on n3" + phrase.NoWorkerLeftText,
 			want: tasks.Cause{PrepareError: "setup failed", FailedOn: "n1, n2", FailedOtherwiseOn: "n3"},
 		},
 		"fields win": {
-			text:  "setup failed (on n1" + tasks.NoWorkerLeftText,
+			text:  "setup failed (on n1" + phrase.NoWorkerLeftText,
 			cause: tasks.Cause{FailedOn: "n2"},
 			want:  tasks.Cause{FailedOn: "n2"},
 		},

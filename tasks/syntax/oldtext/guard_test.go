@@ -16,7 +16,7 @@ import (
 
 var (
 	// sentence matches a field that has a sentence for people, and a constant that is a part of one.
-	sentence = regexp.MustCompile(`\.(Waits|Error|Message|Notice|LeftOut|Problem)$|^(o|out|outcome)\.Text$|^(tasks|wire)\.\w+(Text|Prefix)$`)
+	sentence = regexp.MustCompile(`\.(Waits|Error|Message|Notice|LeftOut|Problem)$|^(o|out|outcome)\.Text$|^(phrase|wire)\.\w+(Text|Prefix)$`)
 	// search matches the functions that look into a text.
 	search = regexp.MustCompile(`^strings\.(Contains|Has|Cut|Index|LastIndex|Split|Fields|Trim(Pre|Suf)fix|Replace)|^fmt\.Sscan|\.(Match|Find\w*)String`)
 	// scriptSearch matches both in JavaScript.
@@ -126,12 +126,12 @@ func TestNoOtherCodeParsesSentences(t *testing.T) {
 
 func TestGuardFindsParsing(t *testing.T) {
 	for code, name := range map[string]string{
-		`strings.HasPrefix(run.Waits, "every ")`:      "a.go",
-		`strings.CutPrefix(text, tasks.ProgressText)`: "a.go",
-		`pattern.FindStringSubmatch(t.Error)`:         "a.go",
-		`e.Message == "no leader"`:                    "a.go",
-		`t.waits?.includes('worker')`:                 "a.js",
-		`/^halted/.test(t.error)`:                     "a.js",
+		`strings.HasPrefix(run.Waits, "every ")`:       "a.go",
+		`strings.CutPrefix(text, phrase.ProgressText)`: "a.go",
+		`pattern.FindStringSubmatch(t.Error)`:          "a.go",
+		`e.Message == "no leader"`:                     "a.go",
+		`t.waits?.includes('worker')`:                  "a.js",
+		`/^halted/.test(t.error)`:                      "a.js",
 	} {
 		if got := searchesIn(t, name, "package p; var _ = "+code); len(got) != 1 {
 			t.Errorf("the guard finds %q in %s, want one search", got, code)

@@ -37,7 +37,7 @@ func InputOf(values []string, seq int) *Input {
 const slotMark = "{%}"
 
 // WithMaskedSlotMarks returns a copy of in whose values have other text of the same length in place
-// of each {%}. It is for tasks.Task.KeepSlotMarks.
+// of each {%}. It is for slotmark.KeepLiteral.
 func (in *Input) WithMaskedSlotMarks() *Input {
 	mask := func(value string) string { return strings.ReplaceAll(value, slotMark, "{=}") }
 

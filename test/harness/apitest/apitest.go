@@ -18,6 +18,8 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -27,12 +29,12 @@ import (
 )
 
 // Run runs a task on a worker of a test.
-type Run func(ctx context.Context, a *tasks.Attempt) tasks.Outcome
+type Run func(ctx context.Context, a *execution.Attempt) tasks.Outcome
 
 // runner is a worker.Runner that calls a Run.
 type runner struct{ run Run }
 
-func (r runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r runner) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 	o := r.run(ctx, a)
 	if o.Started.IsZero() {
 		o.Started, o.Finished = time.Now(), time.Now()
@@ -180,7 +182,7 @@ func (c *cluster) worker(name string, m *master.Master, run Run) (stop func()) {
 		c.t.Fatal(err)
 	}
 	hub := c.newHub(name, wire.Config{Worker: w, Load: w.Load})
-	m.Update(tasks.Worker{ID: NodeID(name), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Setups: true,
+	m.Update(dispatch.Worker{ID: NodeID(name), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Setups: true,
 		Kinds: []tasks.Kind{tasks.Command, tasks.Function, tasks.Git, tasks.Python, tasks.Node}, Interpreters: []string{"node", "python3"}, Functions: []string{"f"}})
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// Saver is a tasks.CheckpointSaver that keeps the last copy in memory.
+// Saver is a execution.CheckpointSaver that keeps the last copy in memory.
 type Saver struct {
 	// OnRead, if not nil, is called after the first byte of each copy. While a task runs, use SetOnRead.
 	OnRead func()
@@ -35,7 +36,7 @@ func (s *Saver) SetOnRead(f func()) {
 }
 
 // Attach makes s the saver of an attempt, which then continues from the last copy.
-func (s *Saver) Attach(a *tasks.Attempt) {
+func (s *Saver) Attach(a *execution.Attempt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -59,7 +60,7 @@ func (s *Saver) Attach(a *tasks.Attempt) {
 	}
 }
 
-// Save implements tasks.CheckpointSaver.
+// Save implements execution.CheckpointSaver.
 func (s *Saver) Save(_ context.Context, r io.Reader, _ int64, ran time.Duration, _ bool) error {
 	var packed bytes.Buffer
 	if _, err := io.CopyN(&packed, r, 1); err != nil {
@@ -84,7 +85,7 @@ func (s *Saver) Save(_ context.Context, r io.Reader, _ int64, ran time.Duration,
 	return nil
 }
 
-// Report implements tasks.CheckpointSaver.
+// Report implements execution.CheckpointSaver.
 func (s *Saver) Report(problem string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // failedStatus is the exit status of a program that fails on purpose.
@@ -34,7 +35,7 @@ type host struct {
 	ledger *ledger
 }
 
-func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
+func (h host) RunProgram(ctx context.Context, a *execution.Attempt, spec *process.Spec) tasks.Outcome {
 	words := wordsOf(a, spec)
 	if words[0] == "convert" {
 		return h.convert(ctx, spec)
@@ -120,7 +121,7 @@ func outcomeOf(ctx context.Context, exit *process.Exit, err error) tasks.Outcome
 var shellWord = regexp.MustCompile(`'[^']*'|\S+`)
 
 // wordsOf returns the program and its arguments, whether the task is a command, a line for the shell or a call.
-func wordsOf(a *tasks.Attempt, spec *process.Spec) (words []string) {
+func wordsOf(a *execution.Attempt, spec *process.Spec) (words []string) {
 	switch {
 	case len(spec.Argv) == 3 && spec.Argv[1] == "-c":
 		for _, word := range shellWord.FindAllString(spec.Argv[2], -1) {

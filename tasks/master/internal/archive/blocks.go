@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
+	"github.com/scagent/scagent/tasks/aspect/uploaded"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -34,7 +36,7 @@ func (ar *Archive) find(id tasks.ID) (rec *record.Block, position int, err error
 
 	// Only the last block that begins at or before id can contain the task.
 	s := record.Scanner{Reader: ar.journal}
-	for first := range s.IDsDownFrom(record.KindBlock, id.Plus(1)) {
+	for first := range s.IDsDownFrom(record.KindBlock, taskid.Plus(id, 1)) {
 		if rec, err = record.Read[record.Block](s.Reader, record.KindBlock, first); err != nil {
 			return nil, 0, Unknown(err)
 		}
@@ -103,7 +105,7 @@ func OriginOf(spec []byte, o *tasks.Outcome) *tasks.Origin {
 		origin.Outputs = what.Outputs
 		origin.OutputsAlways = what.OutputsAlways
 		origin.OutputsTemp = what.OutputsTemp
-		origin.Sent = what.Sent()
+		origin.Sent = uploaded.Sent(&what)
 		origin.Project = what.Project
 		origin.Always = what.Always
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
@@ -105,7 +106,7 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 			if l.Newest {
 				n = block.Len - 1 - n
 			}
-			id := block.First.Plus(n)
+			id := taskid.Plus(block.First, n)
 			if !l.Includes(id) {
 				continue
 			}

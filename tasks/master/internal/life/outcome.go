@@ -14,7 +14,7 @@ var NeverStarted = tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before 
 func IsSuccess(o *tasks.Outcome) bool { return o.Code == tasks.OK && o.Fault == 0 }
 
 // IsDeclined reports whether the worker returned a shell command without starting it, because a
-// program that it needs is missing. tasks.Attempt.MayDecline allows this.
+// program that it needs is missing. execution.Attempt.MayDecline allows this.
 func IsDeclined(o *tasks.Outcome) bool { return !hasRun(o) && o.Cause.OrZero().MissingProgram != "" }
 
 // AfterOutcome returns the verdict for an attempt whose result and files have been received. The

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 )
 
 var firstRun = tasks.ID{1}
@@ -15,7 +16,7 @@ func TestNameIsFoundWithoutLookingAtOtherJobs(t *testing.T) {
 	x := New()
 	x.Add(Job{Run: firstRun, Name: "train"})
 	for i := range 100_000 {
-		x.Add(Job{Run: firstRun.Plus(1 + i), Name: "train" + strconv.Itoa(i%100)})
+		x.Add(Job{Run: taskid.Plus(firstRun, 1+i), Name: "train" + strconv.Itoa(i%100)})
 	}
 
 	looks := 0
@@ -31,10 +32,10 @@ func TestNameIsFoundWithoutLookingAtOtherJobs(t *testing.T) {
 func TestTraceStaysWhileItHidesOlderJob(t *testing.T) {
 	x := New()
 	for i, name := range []string{"train", "train", "other"} {
-		x.Add(Job{Run: firstRun.Plus(i), Name: name})
+		x.Add(Job{Run: taskid.Plus(firstRun, i), Name: name})
 	}
 
-	x.Remove(firstRun.Plus(1), tasks.Removal{}, 0)
+	x.Remove(taskid.Plus(firstRun, 1), tasks.Removal{}, 0)
 	x.Prune(2 * traceAge)
 	if found := x.Find("train", anyone); found[0].Trace == nil {
 		t.Error("the name has come to mean the older job")
@@ -50,8 +51,8 @@ func TestTraceStaysWhileItHidesOlderJob(t *testing.T) {
 func TestRemovedJobsTakeBoundedMemory(t *testing.T) {
 	x := New()
 	for i := range 2 * maxTraces {
-		x.Add(Job{Run: firstRun.Plus(i), Name: strconv.Itoa(i)})
-		x.Remove(firstRun.Plus(i), tasks.Removal{}, 0)
+		x.Add(Job{Run: taskid.Plus(firstRun, i), Name: strconv.Itoa(i)})
+		x.Remove(taskid.Plus(firstRun, i), tasks.Removal{}, 0)
 	}
 
 	if x.Prune(0); len(x.byRun) != maxTraces {

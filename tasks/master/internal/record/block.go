@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -72,7 +73,7 @@ type Span struct {
 
 // Compare returns -1 if the span lies before id, 0 if it contains id, and 1 if it lies after id.
 func (s Span) Compare(id tasks.ID) int {
-	if id.Compare(s.First.Plus(s.Len)) >= 0 {
+	if id.Compare(taskid.Plus(s.First, s.Len)) >= 0 {
 		return -1
 	}
 	return max(0, s.First.Compare(id))

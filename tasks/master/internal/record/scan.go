@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -67,7 +68,7 @@ func Read[T any](j journal.Reader, k journal.Kind, id tasks.ID) (*T, error) {
 // be sorted and not empty.
 func (s *Scanner) Marked(kind journal.Kind, spans []Span) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
-		for id := range s.AllIDs(kind, spans[0].First.Plus(-1)) {
+		for id := range s.AllIDs(kind, taskid.Plus(spans[0].First, -1)) {
 			for len(spans) > 0 && spans[0].Compare(id) < 0 {
 				spans = spans[1:]
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/project"
@@ -87,7 +88,7 @@ func EachID(blocks []Block) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
 		for _, b := range blocks {
 			for n := range b.Len {
-				if !yield(b.First.Plus(n)) {
+				if !yield(taskid.Plus(b.First, n)) {
 					return
 				}
 			}

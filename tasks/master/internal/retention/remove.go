@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -91,8 +92,8 @@ func (s *Store) RemoveBlocks(blocks []Block) {
 		for _, b := range blocks {
 			gone := []journal.Record{{Kind: record.KindBlock, ID: b.First}}
 			for n := range b.Len {
-				gone = record.AppendEndRemoval(gone, b.First.Plus(n))
-				gone = append(gone, journal.Record{Kind: record.KindFiles, ID: b.First.Plus(n)})
+				gone = record.AppendEndRemoval(gone, taskid.Plus(b.First, n))
+				gone = append(gone, journal.Record{Kind: record.KindFiles, ID: taskid.Plus(b.First, n)})
 			}
 
 			done := make(chan struct{})

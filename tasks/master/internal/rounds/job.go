@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/taskid"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
@@ -115,7 +116,7 @@ func (r *round) taskID(n int) tasks.ID {
 	if !begins {
 		i--
 	}
-	return r.Spans[i].First.Plus(n - r.offsets[i])
+	return taskid.Plus(r.Spans[i].First, n-r.offsets[i])
 }
 
 // position returns the position in the job of the round's task n.

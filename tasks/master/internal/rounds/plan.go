@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
@@ -100,7 +101,7 @@ func (p *Plan) newestRound() *round {
 func paceOfRetry(o *tasks.Options) *tasks.Pace {
 	pace := *cmp.Or(o.Pace, &tasks.Pace{})
 	isFollowedMap := o.Command != "" && !o.Detached
-	if search := o.Search(); search != nil {
+	if search := dispatch.Search(o); search != nil {
 		pace.Halt = *search
 	} else if isFollowedMap {
 		pace.Halt = tasks.Halt{}

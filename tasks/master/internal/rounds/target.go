@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/dispatch"
 	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
@@ -82,8 +83,8 @@ func (p *Plan) targetAmong(workers []taskWorker, s *tasks.Submission, change Tar
 		}
 	}
 
-	target := s.Target.WithoutSelection()
-	target.Named = changed.GivenNames()
+	target := dispatch.WithoutSelection(s.Target)
+	target.Named = dispatch.GivenNames(changed)
 	target.On = on
 	target.Except = nil
 	return target, nil

@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 )
 
 // ClockInterval is how often a waiting schedule rereads the clock, in case the clock was changed.
@@ -338,7 +339,7 @@ func (s *Schedule) skipUntil(now time.Time) {
 // noteNoStart counts a failed submission as a failed run. Repeated failures for the same scheduled
 // time count only once.
 func (s *Schedule) noteNoStart(now time.Time, err error) {
-	failure := tasks.FailedRun{At: now.UTC(), Reason: tasks.Line("it couldn't start: " + err.Error())}
+	failure := tasks.FailedRun{At: now.UTC(), Reason: phrase.Line("it couldn't start: " + err.Error())}
 
 	s.Mu.Lock()
 	isNew := s.noStart.At.IsZero() || !s.Times.Next(s.noStart.At).After(now)

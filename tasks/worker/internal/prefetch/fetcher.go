@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -213,7 +214,7 @@ func (f *Fetcher) leaveLineLocked(w *wish) {
 
 // Open opens an input for a runner.
 func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content, kin blob.Kin) (io.ReadCloser, error) {
-	if c.Size == tasks.StreamSize {
+	if c.Size == execution.StreamSize {
 		return f.open(ctx, node, c, kin)
 	}
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/syntax/phrase"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -22,7 +23,7 @@ func (cfg Config) crashed(c *children.Crash) tasks.Outcome {
 	case !c.Ready:
 		reason, _, _ := strings.Cut(strings.TrimSpace(c.Output), "\n")
 		text := "can't start the JavaScript process: " + cmp.Or(reason, "it did not become ready: "+state)
-		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: tasks.OneLine(text, children.MaxTextBytes)}
+		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: phrase.OneLine(text, children.MaxTextBytes)}
 	case noMemory.MatchString(c.Output) || starved(c, cfg.MemoryBytes):
 		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the script used more than %d MiB of memory", cfg.MemoryBytes>>20)}
 	case strings.Contains(c.Output, "stack overflow"):
@@ -35,5 +36,5 @@ func (cfg Config) crashed(c *children.Crash) tasks.Outcome {
 	if _, after, ok := strings.Cut("\n"+c.Output, "\nfatal error: "); ok {
 		text, _, _ = strings.Cut(after, "\n")
 	}
-	return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(text, children.MaxTextBytes)}
+	return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + phrase.OneLine(text, children.MaxTextBytes)}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 // patience is how long tests wait for an event without a promised time. Only a failing
@@ -119,7 +120,7 @@ func doomedAgent() int {
 	if err != nil {
 		return 1
 	}
-	p.Call(context.Background(), &tasks.Attempt{Stdout: os.Stdout}, &Script{Source: strings.TrimSpace(source)})
+	p.Call(context.Background(), &execution.Attempt{Stdout: os.Stdout}, &Script{Source: strings.TrimSpace(source)})
 	return 0
 }
 
@@ -143,7 +144,7 @@ func newWorkers(t testing.TB) *Pool { return newPool(t, Config{Helper: "worker"}
 func value(t testing.TB, p *Pool, source string) string {
 	t.Helper()
 	var stderr bytes.Buffer
-	out := p.Call(t.Context(), &tasks.Attempt{Stderr: &stderr}, &Script{Source: source})
+	out := p.Call(t.Context(), &execution.Attempt{Stderr: &stderr}, &Script{Source: source})
 	if out.Code != tasks.OK {
 		t.Fatalf("%s: %v %q, standard error:\n%s", source, out.Code, out.Text, stderr.String())
 	}

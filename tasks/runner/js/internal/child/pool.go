@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 )
 
 const (
@@ -75,7 +76,7 @@ func New(cfg Config) (*Pool, error) {
 }
 
 // Call evaluates a script for an attempt in a child. It returns when nothing of the script runs any more.
-func (p *Pool) Call(ctx context.Context, a *tasks.Attempt, s *Script) tasks.Outcome {
+func (p *Pool) Call(ctx context.Context, a *execution.Attempt, s *Script) tasks.Outcome {
 	input, _ := tasks.Pack(s) // cannot fail for these fields
 	if len(input) > maxFrameBytes {
 		return tasks.Outcome{

@@ -23,25 +23,26 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/execution"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestCallReturnsValueAndOutput(t *testing.T) {
 	p := newWorkers(t)
-	out := p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo", Args: []json.RawMessage{[]byte(`"a"`), []byte("{}")}, Seed: [2]uint64{5, 1 << 63}})
+	out := p.Call(t.Context(), &execution.Attempt{}, &Script{Source: "echo", Args: []json.RawMessage{[]byte(`"a"`), []byte("{}")}, Seed: [2]uint64{5, 1 << 63}})
 	if string(out.Value) != `[5,9223372036854775808,["a",{}]]` || out.Encoding != tasks.JSON {
 		t.Errorf("echo = %+v", out)
 	}
 	var stdout, stderr bytes.Buffer
-	out = p.Call(t.Context(), &tasks.Attempt{Stdout: &stdout, Stderr: &stderr}, &Script{Source: "print"})
+	out = p.Call(t.Context(), &execution.Attempt{Stdout: &stdout, Stderr: &stderr}, &Script{Source: "print"})
 	if out.Code != tasks.OK || stdout.String() != strings.Repeat("o", 100_000) || stderr.String() != strings.Repeat("e", 70_000) {
 		t.Errorf("print = %+v with %d and %d bytes of output", out, stdout.Len(), stderr.Len())
 	}
-	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "nothing useful"})
+	out = p.Call(t.Context(), &execution.Attempt{}, &Script{Source: "nothing useful"})
 	if out.Code != tasks.Failed || out.Text != strings.Repeat("é", children.MaxTextBytes/2) {
 		t.Errorf("a long line came as %v, %d bytes", out.Code, len(out.Text))
 	}
-	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: strings.Repeat("x", maxFrameBytes)})
+	out = p.Call(t.Context(), &execution.Attempt{}, &Script{Source: strings.Repeat("x", maxFrameBytes)})
 	if out.Code != tasks.BadInput || !strings.HasPrefix(out.Text, "the script and its arguments are too large: 15728") || !strings.HasSuffix(out.Text, " bytes, and the limit is 1572864; hint: pass the data in files") {
 		t.Errorf("too large a call = %v %q", out.Code, out.Text)
 	}
@@ -83,7 +84,7 @@ func TestChildThatHoldsMemoryIsReplaced(t *testing.T) {
 
 func TestChildKilledFromOutside(t *testing.T) {
 	p := newWorkers(t)
-	out := p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(pid string) { syscall.Kill(atoi(t, pid), syscall.SIGKILL) })}, &Script{Source: "for ever"})
+	out := p.Call(t.Context(), &execution.Attempt{Stdout: onLine(func(pid string) { syscall.Kill(atoi(t, pid), syscall.SIGKILL) })}, &Script{Source: "for ever"})
 	if out.Code != tasks.Signalled || out.Signal != "SIGKILL" || out.Text != "the script's process was killed by SIGKILL" {
 		t.Errorf("killed from outside: %+v", out)
 	}
@@ -154,7 +155,7 @@ func TestOutcomeOfStoppedScript(t *testing.T) {
 			ctx, stop := context.WithCancelCause(t.Context())
 			kill := make(chan struct{})
 			var stopped time.Time
-			out := p.Call(ctx, &tasks.Attempt{Kill: kill, Stdout: onLine(func(string) {
+			out := p.Call(ctx, &execution.Attempt{Kill: kill, Stdout: onLine(func(string) {
 				stopped = time.Now()
 				if c.reason != 0 {
 					stop(&tasks.StopError{Reason: c.reason, After: time.Second})
@@ -201,7 +202,7 @@ func TestSlowReaderBlocksOnlyItsScript(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var out tasks.Outcome
 	var wg sync.WaitGroup
-	wg.Go(func() { out = p.Call(ctx, &tasks.Attempt{Stdout: w}, &Script{Source: "print for ever"}) })
+	wg.Go(func() { out = p.Call(ctx, &execution.Attempt{Stdout: w}, &Script{Source: "print for ever"}) })
 	<-w.wait
 	pid := atoi(t, w.first)
 	await(t, "the child waits for its pipe", func() bool { return sleeps(t, pid) })
@@ -245,7 +246,7 @@ func TestWriterPanicKillsChild(t *testing.T) {
 				t.Error("the panic did not come through")
 			}
 		}()
-		p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(string) { panic("disco") })}, &Script{Source: "for ever"})
+		p.Call(t.Context(), &execution.Attempt{Stdout: onLine(func(string) { panic("disco") })}, &Script{Source: "for ever"})
 	}()
 	if after := value(t, p, "pid"); after == before {
 		t.Error("a child that was in the middle of a script was called again")
@@ -260,7 +261,7 @@ func TestCloseEndsRunningScripts(t *testing.T) {
 	for range 3 {
 		wg.Go(func() {
 			var once sync.Once
-			out := p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(string) { once.Do(func() { running <- struct{}{} }) })}, &Script{Source: "for ever"})
+			out := p.Call(t.Context(), &execution.Attempt{Stdout: onLine(func(string) { once.Do(func() { running <- struct{}{} }) })}, &Script{Source: "for ever"})
 			if out.Code != tasks.Cancelled || out.Text != "stopped: the agent is closing" {
 				t.Errorf("a script that ran during Close: %+v", out)
 			}
@@ -276,7 +277,7 @@ func TestCloseEndsRunningScripts(t *testing.T) {
 		}
 	}
 	wg.Wait()
-	if out := p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo"}); out.Code != tasks.Cancelled || out.Text != "stopped: the agent is closing" {
+	if out := p.Call(t.Context(), &execution.Attempt{}, &Script{Source: "echo"}); out.Code != tasks.Cancelled || out.Text != "stopped: the agent is closing" {
 		t.Errorf("a call after Close: %+v", out)
 	}
 }
@@ -385,14 +386,14 @@ func TestChildRunsAsAnotherUser(t *testing.T) {
 	if got := value(t, p, "surroundings"); got != want {
 		t.Errorf("a child of another user sees %s, want %s", got, want)
 	}
-	if out := p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(pid string) { p.Close() })}, &Script{Source: "for ever"}); out.Code != tasks.Cancelled {
+	if out := p.Call(t.Context(), &execution.Attempt{Stdout: onLine(func(pid string) { p.Close() })}, &Script{Source: "for ever"}); out.Code != tasks.Cancelled {
 		t.Errorf("a child of another user was not killed: %+v", out)
 	}
 }
 
 func TestStartErrorNamesReason(t *testing.T) {
 	p := newPool(t, Config{Helper: "broken"})
-	out := p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo"})
+	out := p.Call(t.Context(), &execution.Attempt{}, &Script{Source: "echo"})
 	if want := "can't start the JavaScript process: no  such thing"; out.Code != tasks.Internal || out.Text != want {
 		t.Errorf("%v %q, want internal %q", out.Code, out.Text, want)
 	}
@@ -400,7 +401,7 @@ func TestStartErrorNamesReason(t *testing.T) {
 		return
 	}
 	p = newPool(t, Config{Helper: "worker", User: &process.User{Name: "root"}})
-	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo"})
+	out = p.Call(t.Context(), &execution.Attempt{}, &Script{Source: "echo"})
 	if out.Code != tasks.Internal || out.Fault != tasks.FaultStart || !strings.Contains(out.Text, "permission denied") {
 		t.Errorf("Call as root = %+v, want an attempt that never started for lack of permission", out)
 	}
@@ -413,7 +414,7 @@ func TestChildWithInvalidAnswerIsKilled(t *testing.T) {
 		return "returns " + string(b)
 	}
 	call := func(source string) tasks.Outcome {
-		return p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: source})
+		return p.Call(t.Context(), &execution.Attempt{}, &Script{Source: source})
 	}
 	const invalid = "a result whose value is not JSON, or is too long"
 	long := []byte(`"` + strings.Repeat("x", tasks.MaxValueBytes-1) + `"`)
@@ -455,7 +456,7 @@ func TestOutcomeOfDeadChild(t *testing.T) {
 		"dies ": {tasks.Panic, "panic: the script's process ended: exit status 2"},
 	} {
 		var stderr bytes.Buffer
-		out := p.Call(t.Context(), &tasks.Attempt{Stderr: &stderr}, &Script{Source: source})
+		out := p.Call(t.Context(), &execution.Attempt{Stderr: &stderr}, &Script{Source: source})
 		if out.Code != c.code || out.Text != c.text {
 			t.Errorf("%s: %v %q, want %v %q", source, out.Code, out.Text, c.code, c.text)
 		}

@@ -1,23 +1,26 @@
-package tasks
+// Package execution defines what a worker and a runner tell each other about one attempt of a task.
+// The runner gets an Attempt, and returns a tasks.Outcome.
+package execution
 
 import (
 	"context"
 	"io"
 	"log/slog"
 	"time"
+
+	"github.com/scagent/scagent/tasks"
 )
 
-// Attempt is for scagent's own use; Go functions call FromContext instead. It describes one
-// execution of a task to the runner, the code on the worker that executes it.
+// Attempt describes one execution of a task to the runner, the code on the worker that executes it.
 //
 // An Attempt is valid until the runner returns. Returning frees the slots, so the runner must not
 // return while any part of the attempt is still running. When the attempt has to stop, its context
-// ends, with a *StopError as the cause. When it has to end at once, Kill is closed.
+// ends, with a *tasks.StopError as the cause. When it has to end at once, Kill is closed.
 type Attempt struct {
 	// Task is the task to run. ID identifies it, and Run identifies its job.
-	Task  *Task
-	ID    ID
-	Run   ID
+	Task  *tasks.Task
+	ID    tasks.ID
+	Run   tasks.ID
 	N     uint32 // the number of this attempt, from 1
 	Index int    // the task's position in its job, from 0
 	Slots int
@@ -50,7 +53,7 @@ type Attempt struct {
 	// the task, and both Open and Kill are set if Task.Ship is.
 
 	// Open opens a blob that the task refers to, and downloads it first if necessary.
-	Open func(context.Context, *Content) (io.ReadCloser, error)
+	Open func(context.Context, *tasks.Content) (io.ReadCloser, error)
 	// IsPinned reports whether a blob is on this host and can't be evicted, so that it needs no further
 	// disk space. It may be nil.
 	IsPinned func(hash string) bool
@@ -58,16 +61,16 @@ type Attempt struct {
 	// waiting for calls of Open. It may be nil.
 	HasSpace func()
 	// LackedSpace reports whether a full disk is the probable cause of a failure. It may be nil.
-	LackedSpace func(*Outcome) bool
+	LackedSpace func(*tasks.Outcome) bool
 	// Keep moves or copies the file at path into the worker's store, and returns the Content to put
 	// in the Outcome.
-	Keep func(path string) (Content, error)
+	Keep func(path string) (tasks.Content, error)
 	// KeepTemp is like Keep, but for a file that matches Task.OutputsTemp. It is set only if the
 	// task has such patterns, or if its return value stays on the worker (see package tasks/aspect/opaque).
-	KeepTemp func(path string) (Content, error)
+	KeepTemp func(path string) (tasks.Content, error)
 	// Leave moves the file at path into the worker's cache, as one of the changes of a failed task.
 	// name is its path in the project. It is set only if the task keeps such changes.
-	Leave func(path, name string) (Content, error)
+	Leave func(path, name string) (tasks.Content, error)
 	// Checkpoints saves the task's checkpoints. It is set only if Task.Checkpoint is.
 	Checkpoints CheckpointSaver
 
@@ -94,11 +97,11 @@ type Attempt struct {
 	Postpone func(*Postponement)
 	// Entering sets the Phase of the preparation steps that follow. The initial phase is
 	// PhaseInputs. Entering is set whenever Preparing is.
-	Entering func(Phase)
+	Entering func(tasks.Phase)
 	// WatchSetup sends the output of a setup to the master until stop is called. read must return
 	// the output so far, and must not modify it afterwards. WatchSetup is set whenever Preparing
 	// is.
-	WatchSetup func(read func() SetupLog) (stop func())
+	WatchSetup func(read func() tasks.SetupLog) (stop func())
 	// WatchWait registers a function that returns what the running program is waiting for, or "".
 	// It is set whenever Preparing is.
 	WatchWait func(read func() string)
@@ -109,53 +112,27 @@ type Attempt struct {
 	SetupTimeout time.Duration
 }
 
-// Postponement is for scagent's own use. It describes what an attempt waits for after it has given
-// up its slots with Attempt.Postpone.
+// Postponement describes what an attempt waits for after it has given up its slots with
+// Attempt.Postpone.
 type Postponement struct {
 	Step  string          // shown in the task's status, as with Attempt.Preparing
 	Ready <-chan struct{} // closed when the attempt should begin again
 	End   func()          // called when the attempt has ended, whether or not it began again
 }
 
-// StopReason says why a task is stopped, and so determines which signals its process gets. Programs
-// pass one to Agent.Cancel, usually StopCancel.
-type StopReason uint8
-
-// The reasons for stopping a task. Between two signals, the process gets its grace period. These
-// numbers are sent over the network, so never change one; only append.
-const (
-	StopCancel      StopReason = 1 // cancelled on request: SIGTERM, then SIGKILL
-	StopInterrupt   StopReason = 2 // Ctrl-C at the submitter: SIGINT, then SIGTERM, then SIGKILL
-	StopKill        StopReason = 3 // killed on request: SIGKILL at once
-	StopTimeout     StopReason = 4 // its timeout expired: same signals as StopCancel
-	StopSuperfluous StopReason = 5 // another attempt finished first, or the master is gone: same signals as StopCancel
-)
-
-var stopReasonNames = []string{"unknown", "cancel", "interrupt", "kill", "timeout", "superfluous"}
-
-// String returns the reason as a word, such as "cancel".
-func (r StopReason) String() string { return nameOf(stopReasonNames, uint8(r)) }
-
-// nameOf returns the name of an enum value. For a value that only newer versions know, it returns
-// names[0].
-func nameOf(names []string, value uint8) string {
-	if int(value) >= len(names) {
-		return names[0]
-	}
-	return names[value]
+// CheckpointSaver gets the copies of an attempt's checkpoint from its runner. Its methods must not be
+// called concurrently.
+type CheckpointSaver interface {
+	// Save reads a copy of the checkpoint from r, as a tree of about size bytes. ran is the task's
+	// running time up to this copy. Save returns once the worker has stored the copy, which is then
+	// sent to the master. If r returns an error, nothing is kept.
+	//
+	// last says that the program has ended. Such a copy is sent only if the attempt doesn't
+	// succeed.
+	Save(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool) error
+	// Report tells the master why the checkpoint can't be saved.
+	Report(problem string)
 }
 
-// StopError says why a running task has to stop. The worker cancels the task's context with a
-// *StopError as the cause (see context.Cause).
-type StopError struct {
-	Reason StopReason
-	After  time.Duration // the timeout that expired, if Reason is StopTimeout
-}
-
-// Error describes the reason, as in "timed out after 1s".
-func (e *StopError) Error() string {
-	if e.Reason == StopTimeout {
-		return "timed out after " + e.After.String()
-	}
-	return "stopped: " + e.Reason.String()
-}
+// StreamSize is the Content.Size of a stream, whose length isn't known in advance.
+const StreamSize = -1

@@ -1,4 +1,6 @@
-package tasks
+// Package uploaded records when and where a submitter read a job's files, so that later commands can
+// tell which of them have changed.
+package uploaded
 
 import (
 	"net/url"
@@ -6,17 +8,15 @@ import (
 	"strings"
 )
 
-// Sources is for scagent's own use. It records where a job's uploaded files are on the submitter's
-// host. Each key is a file or directory in the work directory, where "." is that directory itself.
-// Each value is an absolute, slash-separated path.
+// Sources records where a job's uploaded files are on the submitter's host. Each key is a file or
+// directory in the work directory, where "." is that directory itself. Each value is an absolute,
+// slash-separated path.
 type Sources map[string]string
 
-// MaxSourcesBytes is for scagent's own use. It is the maximum length of the result of
-// Sources.String.
+// MaxSourcesBytes is the maximum length of the result of Sources.String.
 const MaxSourcesBytes = 4 << 10
 
-// ParseSources is for scagent's own use. It parses the result of Sources.String, and skips entries
-// that it can't read.
+// ParseSources parses the result of Sources.String, and skips entries that it can't read.
 func ParseSources(text string) Sources {
 	values, _ := url.ParseQuery(text) // even after an error, values has the valid entries
 	s := Sources{}
@@ -40,7 +40,8 @@ func (s Sources) String() string {
 	return text
 }
 
-// PathOf returns the path on the submitter's host of a file in the work directory, or "" if it is not known.
+// PathOf returns the path on the submitter's host of a file in the work directory, or "" if it is not
+// known.
 func (s Sources) PathOf(name string) string {
 	for above := name; above != "." && above != "/"; above = path.Dir(above) {
 		if at, ok := s[above]; ok {

@@ -1,8 +1,9 @@
-package tasks
+// Package unsent describes the files that a client couldn't send with a task.
+package unsent
 
-// Draft is set only by scagent's own commands. It marks a task in a batch that the client couldn't
-// complete, for example because an input file was unreadable. Such a task fails without running,
-// until a retry supplies its files. Paths that aren't UTF-8 are escaped as in the JSON of Origin.
+// Draft marks a task in a batch that the client couldn't complete, for example because an input file
+// was unreadable. Such a task fails without running, until a retry supplies its files. Paths that
+// aren't UTF-8 are escaped as in the JSON of tasks.Origin.
 type Draft struct {
 	// Reason is the error message for the task.
 	Reason string `json:"reason,omitempty"`
@@ -20,8 +21,7 @@ type Draft struct {
 	By string `json:"by,omitempty"`
 }
 
-// DraftFile is set only by scagent's own commands. It is an input file of a Draft that the client
-// didn't read.
+// DraftFile is an input file of a Draft that the client didn't read.
 type DraftFile struct {
 	Path    string `json:"path"`
 	Name    string `json:"name"`              // the file's path in the work directory

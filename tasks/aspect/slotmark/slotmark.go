@@ -1,4 +1,6 @@
-package tasks
+// Package slotmark replaces tasks.SlotMark with the number of a task's slot, except where it is part
+// of an input.
+package slotmark
 
 import (
 	"encoding/json"
@@ -7,15 +9,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// SlotMark is the placeholder that a worker replaces with the number of the task's slot, if
-// Task.UsesSlot is set.
-const SlotMark = "{%}"
-
-// literalMarks lists the occurrences of SlotMark that are plain text, counting from 0 in each place.
-// A place is inCommand, inDir, or inEnv followed by the name of a variable.
+// literalMarks lists the occurrences of SlotMark that are plain text, counting from 0 in each place. A
+// place is inCommand, inDir, or inEnv followed by the name of a variable.
 type literalMarks map[string][]int
 
 const (
@@ -24,7 +23,7 @@ const (
 	inEnv     = "$"
 )
 
-func (t *Task) literalMarks() literalMarks {
+func literalMarksOf(t *tasks.Task) literalMarks {
 	var marks literalMarks
 	if note := t.Notes[taskmeta.LiteralMarks]; note != "" {
 		json.Unmarshal([]byte(note), &marks) // with an invalid note, all marks are replaced
@@ -35,25 +34,25 @@ func (t *Task) literalMarks() literalMarks {
 	return marks
 }
 
-// WithSlot is for scagent's own use. It returns a copy of t with the slot number in place of each
-// SlotMark in its command, directory and variables, other than secrets. In Args, it replaces only a
-// function's arguments that are exactly SlotMark. It leaves the marks that KeepSlotMarks has
-// recorded. changed reports whether it replaced anything.
-func (t Task) WithSlot(slot int) (_ Task, changed bool) {
-	literal := t.literalMarks()
+// Fill returns a copy of t with the slot number in place of each SlotMark in its command, directory
+// and variables, other than secrets. In Args, it replaces only a function's arguments that are exactly
+// SlotMark. It leaves the marks that KeepLiteral has recorded. changed reports whether it replaced
+// anything.
+func Fill(t tasks.Task, slot int) (_ tasks.Task, changed bool) {
+	literal := literalMarksOf(&t)
 	seen := map[string]int{}
 
-	t.changeSlotTexts(func(place, text string) string {
+	changeSlotTexts(&t, func(place, text string) string {
 		var filled strings.Builder
 		for {
-			before, after, found := strings.Cut(text, SlotMark)
+			before, after, found := strings.Cut(text, tasks.SlotMark)
 			filled.WriteString(before)
 			if !found {
 				return filled.String()
 			}
 
 			if _, isLiteral := slices.BinarySearch(literal[place], seen[place]); isLiteral {
-				filled.WriteString(SlotMark)
+				filled.WriteString(tasks.SlotMark)
 			} else {
 				filled.WriteString(strconv.Itoa(slot))
 				changed = true
@@ -67,8 +66,8 @@ func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 
 // changeSlotTexts applies change to each text in which SlotMark works. Other copies of t are not
 // affected.
-func (t *Task) changeSlotTexts(change func(place, text string) string) {
-	t.changeShell(func(text string) string { return change(inCommand, text) })
+func changeSlotTexts(t *tasks.Task, change func(place, text string) string) {
+	changeShell(t, func(text string) string { return change(inCommand, text) })
 	t.Dir = change(inDir, t.Dir)
 
 	t.Argv = slices.Clone(t.Argv)
@@ -78,10 +77,10 @@ func (t *Task) changeSlotTexts(change func(place, text string) string) {
 
 	t.Args = slices.Clone(t.Args)
 	for i, arg := range t.Args {
-		if !t.isSlotArgument(arg) {
+		if !isSlotArgument(t, arg) {
 			continue
 		}
-		if number := change(inCommand, SlotMark); number != SlotMark {
+		if number := change(inCommand, tasks.SlotMark); number != tasks.SlotMark {
 			t.Args[i] = json.RawMessage(number)
 		}
 	}
@@ -94,22 +93,21 @@ func (t *Task) changeSlotTexts(change func(place, text string) string) {
 	}
 }
 
-func (t *Task) isSlotArgument(arg json.RawMessage) bool {
-	return t.Kind != File && string(arg) == `"`+SlotMark+`"`
+func isSlotArgument(t *tasks.Task, arg json.RawMessage) bool {
+	return t.Kind != tasks.File && string(arg) == `"`+tasks.SlotMark+`"`
 }
 
-// KeepSlotMarks is for scagent's own use. It records which marks are part of t's input, so that
-// WithSlot leaves them.
+// KeepLiteral records which marks are part of t's input, so that Fill leaves them.
 //
 // filled is t as far as it depends on the input. masked is the same, except that the marks in the
-// input were replaced by other text of the same length. The earlier record for the command is
-// dropped, and those for a directory or a variable that filled lacks are kept.
-func (t *Task) KeepSlotMarks(filled, masked *Task) {
-	marks := t.literalMarks()
+// input were replaced by other text of the same length. The earlier record for the command is dropped,
+// and those for a directory or a variable that filled lacks are kept.
+func KeepLiteral(t *tasks.Task, filled, masked *tasks.Task) {
+	marks := literalMarksOf(t)
 	delete(marks, inCommand)
 
-	maskedTexts := masked.slotTexts()
-	for place, text := range filled.slotTexts() {
+	maskedTexts := slotTexts(masked)
+	for place, text := range slotTexts(filled) {
 		if list := marksMissingFrom(maskedTexts[place], text); list != nil {
 			marks[place] = list
 		}
@@ -122,9 +120,9 @@ func (t *Task) KeepSlotMarks(filled, masked *Task) {
 	}
 }
 
-// slotTexts returns the text of each place. Its marks are those that WithSlot counts, and its length
+// slotTexts returns the text of each place. Its marks are those that Fill counts, and its length
 // doesn't depend on which of them are masked.
-func (t Task) slotTexts() map[string]string {
+func slotTexts(t *tasks.Task) map[string]string {
 	var command []string
 	parts, _ := t.ShellParts() // the caller has just built the command
 	for _, part := range parts {
@@ -133,10 +131,10 @@ func (t Task) slotTexts() map[string]string {
 	command = append(command, t.Argv...)
 
 	for _, arg := range t.Args {
-		if t.isSlotArgument(arg) {
-			command = append(command, SlotMark)
+		if isSlotArgument(t, arg) {
+			command = append(command, tasks.SlotMark)
 		} else {
-			command = append(command, strings.Repeat(" ", len(SlotMark)))
+			command = append(command, strings.Repeat(" ", len(tasks.SlotMark)))
 		}
 	}
 
@@ -152,14 +150,28 @@ func (t Task) slotTexts() map[string]string {
 func marksMissingFrom(masked, text string) (numbers []int) {
 	n := 0
 	for i := range len(text) {
-		if !strings.HasPrefix(text[i:], SlotMark) {
+		if !strings.HasPrefix(text[i:], tasks.SlotMark) {
 			continue
 		}
 
-		if !strings.HasPrefix(masked[min(i, len(masked)):], SlotMark) {
+		if !strings.HasPrefix(masked[min(i, len(masked)):], tasks.SlotMark) {
 			numbers = append(numbers, n)
 		}
 		n++
 	}
 	return numbers
+}
+
+// changeShell applies change to t.Shell, and keeps the recorded positions of its values correct.
+func changeShell(t *tasks.Task, change func(string) string) {
+	parts, err := t.ShellParts()
+	if err != nil || len(parts) == 1 {
+		t.Shell = change(t.Shell)
+		return
+	}
+
+	for i := range parts {
+		parts[i].Text = change(parts[i].Text)
+	}
+	t.SetShell(parts)
 }
