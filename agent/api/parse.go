@@ -6,16 +6,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// freeFields lists the fields of a submission whose keys the user chooses, so that they need not be
-// lower case.
-var freeFields = []string{"args", "env", "env_base64", "secret_env", "secret_env_base64", "places", "need", "metadata"}
-
 // ParseRequest parses the body of POST /v1/tasks strictly: unknown and duplicate fields are errors.
 // It returns the task, with all contents from the body, in r.Task. It checks only the form of
 // the request, and doesn't validate the task.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
-	if err := Unmarshal(body, &b, freeFields...); err != nil {
+	if err := Unmarshal(body, &b); err != nil {
 		return r, err
 	}
 
@@ -29,7 +25,7 @@ func ParseRequest(body []byte) (r SubmitRequest, err error) {
 // well-formed, the result includes its index even if the task is invalid.
 func ParseBatchTask(line []byte) (t BatchTask, err error) {
 	var b batchBody
-	if err := Unmarshal(line, &b, freeFields...); err != nil {
+	if err := Unmarshal(line, &b); err != nil {
 		return t, err
 	}
 

@@ -33,7 +33,7 @@ func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
 	var data json.RawMessage
-	err := h.decode(w, r, maxDataBody, &data, "")
+	err := h.decode(w, r, maxDataBody, &data)
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &api.Error{Code: api.CodeDataTooLarge, Message: "the data is larger than 1 MiB; hint: include only what queries need to select workers", Status: http.StatusRequestEntityTooLarge}
 	}

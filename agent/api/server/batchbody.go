@@ -75,7 +75,7 @@ func decodeFirstLine(body io.Reader, head *batchHead) (rest io.Reader, err error
 	}
 
 	limited.N = math.MaxInt64 // the service limits each further line
-	return buffered, api.Unmarshal(bytes.TrimRight(line, "\r\n"), head, "need", "tasks")
+	return buffered, api.Unmarshal(bytes.TrimRight(line, "\r\n"), head)
 }
 
 // decodeWholeBatch decodes a batch that is one JSON value.
@@ -98,7 +98,7 @@ func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head 
 		message := "an application/json batch needs the field tasks; hint: add it, or " + remedy
 		return &api.Error{Code: api.CodeBadType, Message: message, Status: http.StatusUnsupportedMediaType}
 	}
-	return api.Unmarshal(body, head, "need", "tasks")
+	return api.Unmarshal(body, head)
 }
 
 func (h *handler) setList(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
@@ -108,7 +108,7 @@ func (h *handler) setList(w http.ResponseWriter, r *http.Request, id tasks.ID) e
 	}
 
 	var req api.ListRequest
-	if err := api.Unmarshal(body, &req, "common"); err != nil {
+	if err := api.Unmarshal(body, &req); err != nil {
 		return err
 	}
 	return answer(w, struct{}{}, h.jobs.SetList(r.Context(), id, req))

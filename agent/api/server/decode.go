@@ -20,12 +20,12 @@ const (
 )
 
 // decode reads a JSON body of at most limit bytes, and parses it with api.Unmarshal.
-func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v any, free ...string) error {
+func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v any) error {
 	body, err := h.readJSON(w, r, limit)
 	if err != nil {
 		return err
 	}
-	return api.Unmarshal(body, v, free...)
+	return api.Unmarshal(body, v)
 }
 
 // decodeOptional parses a small JSON body into v. An empty body is allowed, and leaves v unchanged.

@@ -10,7 +10,7 @@ import (
 // changeData merges a change into the data of this node.
 func (h *handler) changeData(w http.ResponseWriter, r *http.Request) error {
 	var change api.DataChange
-	if err := h.decode(w, r, maxDataBody, &change, "set"); err != nil {
+	if err := h.decode(w, r, maxDataBody, &change); err != nil {
 		return err
 	}
 	return answer(w, struct{}{}, h.b.ChangeData(change))
@@ -19,7 +19,7 @@ func (h *handler) changeData(w http.ResponseWriter, r *http.Request) error {
 // changeHosts applies one operation to several hosts, and answers when all of them have finished.
 func (h *handler) changeHosts(w http.ResponseWriter, r *http.Request) error {
 	var req api.HostsRequest
-	if err := h.decode(w, r, maxDataBody, &req, "set"); err != nil {
+	if err := h.decode(w, r, maxDataBody, &req); err != nil {
 		return err
 	}
 	if len(req.On) == 0 {

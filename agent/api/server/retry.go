@@ -31,7 +31,7 @@ func (h *handler) readRetry(w http.ResponseWriter, r *http.Request) (jobs.Retry,
 	if err != nil || len(body) == 0 {
 		return req, err
 	}
-	err = api.Unmarshal(body, &req.RetryRequest, "need", "task_files", "drafts", "env", "secret_env", "findings")
+	err = api.Unmarshal(body, &req.RetryRequest)
 	return req, err
 }
 

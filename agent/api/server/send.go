@@ -17,7 +17,7 @@ import (
 // response.
 func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	var req api.SendRequest
-	err := h.decode(w, r, maxEventBody, &req, "data")
+	err := h.decode(w, r, maxEventBody, &req)
 	var large *http.MaxBytesError
 	tooLarge := errors.As(err, &large) || (err == nil && req.Data.Len() > api.MaxEventDataBytes)
 	if tooLarge {

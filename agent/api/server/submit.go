@@ -70,7 +70,7 @@ func (h *handler) reusable(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	var req api.ReusableRequest
-	if err := api.Unmarshal(body, &req, "need", "tasks"); err != nil {
+	if err := api.Unmarshal(body, &req); err != nil {
 		return err
 	}
 

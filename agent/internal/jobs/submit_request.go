@@ -120,7 +120,7 @@ func originalRequest(body []byte) (r api.SubmitRequest, is bool, err error) {
 		Target  tasks.Target    `json:"target"`
 		Options api.OptionsSpec `json:"options"`
 	}
-	if err := api.Unmarshal(body, &rest, "task"); err != nil {
+	if err := api.Unmarshal(body, &rest); err != nil {
 		return r, true, err
 	}
 

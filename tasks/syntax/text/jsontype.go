@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -12,22 +13,19 @@ import (
 
 // describeType says which value has the wrong type, and which type is expected there.
 func describeType(err *json.UnmarshalTypeError, whole string) string {
-	field := cmp.Or(printed(pathOf(err.Field)), whole)
+	at := jsontext.Pointer("/" + strings.ReplaceAll(err.Field, ".", "/")) // Field keeps the escapes of a pointer
+	field := cmp.Or(printed(JSONPath(at)), whole)
 	return fmt.Sprintf("%s is %s, expected %s", field, foundType(err.Value), wantedType(err.Type))
 }
 
-// pointerUnescaper undoes the escapes of a JSON pointer, which UnmarshalTypeError.Field keeps.
-var pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
-
-// pathOf converts the field of an UnmarshalTypeError, such as task.inputs.1.name, to the form
-// task.inputs[1].name.
-func pathOf(field string) string {
+// JSONPath converts a pointer, such as /task/inputs/1/name, to the form task.inputs[1].name.
+func JSONPath(at jsontext.Pointer) string {
 	var path strings.Builder
-	for step := range strings.SplitSeq(field, ".") {
+	for step := range at.Tokens() {
 		if _, err := strconv.ParseUint(step, 10, 32); err == nil {
 			path.WriteString("[" + step + "]")
 		} else {
-			path.WriteString("." + pointerUnescaper.Replace(step))
+			path.WriteString("." + step)
 		}
 	}
 	return strings.TrimPrefix(path.String(), ".")
