@@ -115,8 +115,7 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 		}
 
 		// A rejected request would be rejected again.
-		var rejected *api.Error
-		if errors.As(err, &rejected) && rejected.Status < http.StatusInternalServerError {
+		if rejected, ok := errors.AsType[*api.Error](err); ok && rejected.Status < http.StatusInternalServerError {
 			return tasks.Result{}, err
 		}
 

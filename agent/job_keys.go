@@ -21,9 +21,9 @@ import (
 func (a *Agent) checkDuplicate(ctx context.Context, id tasks.ID, key string, t *tasks.Task) error {
 	holder, err := a.describeHolder(ctx, id)
 
-	var rejected *api.Error
+	rejected, isRejected := errors.AsType[*api.Error](err)
 	switch {
-	case errors.As(err, &rejected) && rejected.Code == api.CodeUnknownTask:
+	case isRejected && rejected.Code == api.CodeUnknownTask:
 		return nil // the job was removed, and only its key remains
 	case err != nil:
 		return err

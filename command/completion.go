@@ -147,9 +147,9 @@ func completeWords(e *cmdutil.Env, words []string) []candidate {
 	isOption := strings.HasPrefix(last, "-")
 	isOperand := afterDashes || !isOption
 
-	var open cmdflag.NoValueError
+	open, isOpen := errors.AsType[cmdflag.NoValueError](err)
 	switch {
-	case errors.As(err, &open): // the last word is the value of a flag
+	case isOpen: // the last word is the value of a flag
 		return ask.completeValue(name, optionOf(open.Flag), "", last)
 	case takesCommand && len(operands) == 0 && isOperand:
 		return shellCommands

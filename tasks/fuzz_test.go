@@ -144,8 +144,7 @@ func checkValue(t *testing.T, b []byte, enc Encoding) {
 	}
 	h := NewFunc("f", func(_ context.Context, in []string) ([]string, error) { return in, nil }).Handler()
 	value, err := h(t.Context(), b, enc)
-	var bad *gocall.BadArgsError
-	if err != nil && !errors.As(err, &bad) {
+	if _, ok := errors.AsType[*gocall.BadArgsError](err); err != nil && !ok {
 		t.Errorf("a function that cannot fail failed: %v", err)
 	}
 	if err == nil && enc == Msgpack {

@@ -281,8 +281,7 @@ func TestErrorsCarryTheirCode(t *testing.T) {
 			"SubmitFollow": func() error { _, err := c.SubmitFollow(t.Context(), req); return err },
 		} {
 			err := f()
-			var e *api.Error
-			if !errors.As(err, &e) || e.Code != api.CodeNoMatch || e.Status != 409 || !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), "nobody") {
+			if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.CodeNoMatch || e.Status != 409 || !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), "nobody") {
 				t.Errorf("%s = %v; want no_match", name, err)
 			}
 		}
@@ -453,8 +452,7 @@ func TestWatchersAreLimited(t *testing.T) {
 			}
 			open = append(open, s)
 		}
-		var e *api.Error
-		if !errors.As(err, &e) || e.Code != api.CodeTooMany || len(open) < 16 {
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.CodeTooMany || len(open) < 16 {
 			t.Errorf("after %d watchers: %v; want too_many", len(open), err)
 		}
 		for _, s := range open {

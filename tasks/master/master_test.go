@@ -300,8 +300,7 @@ func TestCancelEndsQueuedAndRunningTasks(t *testing.T) {
 	var stops atomic.Int32
 	inBubble(t, 1, func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		o := stopped(ctx)
-		var why *tasks.StopError
-		if errors.As(context.Cause(ctx), &why) && why.Reason == tasks.StopInterrupt {
+		if why, ok := errors.AsType[*tasks.StopError](context.Cause(ctx)); ok && why.Reason == tasks.StopInterrupt {
 			stops.Add(1)
 		}
 		return o

@@ -426,8 +426,7 @@ func (w *world) run(ctx context.Context, l *nodeStart, a *execution.Attempt, d d
 		case <-a.Kill:
 		case <-time.After(time.Duration(number(argv[4])) * time.Millisecond):
 		}
-		var stop *tasks.StopError
-		if errors.As(context.Cause(ctx), &stop) && stop.Reason == tasks.StopTimeout {
+		if stop, ok := errors.AsType[*tasks.StopError](context.Cause(ctx)); ok && stop.Reason == tasks.StopTimeout {
 			return tasks.Outcome{Code: tasks.Timeout, Text: stop.Error()}
 		}
 		return tasks.Outcome{Code: tasks.Cancelled, Text: context.Cause(ctx).Error()}

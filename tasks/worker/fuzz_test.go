@@ -78,8 +78,7 @@ func (s *session) Run(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.inUse -= a.Slots
-		var why *tasks.StopError
-		if errors.As(context.Cause(ctx), &why) && why.Reason != tasks.StopTimeout && !s.known[a.N].stopped && !s.over {
+		if why, ok := errors.AsType[*tasks.StopError](context.Cause(ctx)); ok && why.Reason != tasks.StopTimeout && !s.known[a.N].stopped && !s.over {
 			s.mistake("attempt %d was stopped (%s) and its master never asked", a.N, why.Reason)
 		}
 	}()

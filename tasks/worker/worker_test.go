@@ -211,8 +211,7 @@ func TestTimeoutStopsAttempt(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
 		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *execution.Attempt) tasks.Outcome {
 			<-ctx.Done()
-			var why *tasks.StopError
-			if errors.As(context.Cause(ctx), &why) && why.Reason == tasks.StopTimeout {
+			if why, ok := errors.AsType[*tasks.StopError](context.Cause(ctx)); ok && why.Reason == tasks.StopTimeout {
 				return tasks.Outcome{Code: tasks.Timeout}
 			}
 			return tasks.Outcome{Code: tasks.Cancelled}

@@ -44,8 +44,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	}
 
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
-	var large *http.MaxBytesError
-	if err != nil && !errors.As(err, &large) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); err != nil && !ok {
 		err = api.BadRequest("the body is incomplete: %v", err)
 	}
 	return b, err

@@ -41,8 +41,7 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made fi
 // that -key matched an earlier job instead of starting a new one. It explains that the agent has
 // already removed the files, or that the job produced none.
 func ExplainEarlierFiles(t *api.TaskStatus, notes []string, err error) ([]string, error) {
-	var rejected *api.Error
-	if errors.As(err, &rejected) && rejected.Code == api.CodeUnknownBlob {
+	if rejected, ok := errors.AsType[*api.Error](err); ok && rejected.Code == api.CodeUnknownBlob {
 		return notes, fmt.Errorf("the files of %s were already downloaded, and the agent has removed its copy; hint: to run the job again, use a different -key", t.ID.Short())
 	}
 

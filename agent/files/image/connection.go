@@ -57,8 +57,8 @@ func (r *registry) explainTLS(err error) error {
 		return fmt.Errorf("%s isn't trusted: %s; hint: %s%s", server, cause, remedyForCertificate(unverified.Err, dir), r.ignoredSettings())
 	}
 
-	var alert *net.OpError
-	if !errors.As(err, &alert) || alert.Op != "remote error" {
+	alert, ok := errors.AsType[*net.OpError](err)
+	if !ok || alert.Op != "remote error" {
 		return nil
 	}
 
@@ -70,12 +70,11 @@ func (r *registry) explainTLS(err error) error {
 }
 
 func remedyForCertificate(err error, dir string) string {
-	var invalid x509.CertificateInvalidError
-
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case errors.As(err, &x509.HostnameError{}):
 		return "use a name that the certificate lists, or have it reissued for this name"
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+	case isInvalid && invalid.Reason == x509.Expired:
 		return "check this host's clock, or have the certificate renewed"
 	}
 	return "save its CA certificate as " + filepath.Join(dir, "ca.crt")
@@ -86,8 +85,8 @@ func (r *registry) explainNetwork(err error) error {
 	cause := phrase.Line(lastCause(err).Error())
 	isFirstContact := r.client == nil
 
-	var network *net.OpError
-	if errors.As(err, &network) {
+	network, isNetwork := errors.AsType[*net.OpError](err)
+	if isNetwork {
 		cause = phrase.Line(network.Err.Error())
 	}
 
@@ -132,8 +131,8 @@ func (r *registry) ignoredSettings() string {
 
 // failedServer returns the name, for use in messages, of the server whose request failed with err.
 func (r *registry) failedServer(err error) string {
-	var request *url.Error
-	if !errors.As(err, &request) {
+	request, ok := errors.AsType[*url.Error](err)
+	if !ok {
 		return r.host()
 	}
 

@@ -158,8 +158,7 @@ func (s Selection) addToTree(to *filetree.Packer, in InputFile, walk *omit.Walk)
 
 // explainUnreadable adds the remedy to the error about a file within a directory that the user may not read.
 func explainUnreadable(err error, in InputFile) error {
-	var at *fs.PathError
-	if errors.As(err, &at) && at.Path != in.Path && errors.Is(err, fs.ErrPermission) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok && at.Path != in.Path && errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; hint: make it readable, or leave it out with -exclude", err)
 	}
 	return err

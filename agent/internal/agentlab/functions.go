@@ -44,8 +44,7 @@ func Enqueue[In, Out any](t testing.TB, a *agent.Agent, f tasks.Func[In, Out], i
 // WantQuota checks that err is the error of a function that has returned Coded("quota", "too much", 7).
 func WantQuota(t *testing.T, err error) {
 	t.Helper()
-	var coded *tasks.CodedError
-	if !errors.Is(err, tasks.ErrFailed) || !errors.As(err, &coded) || coded.Code != "quota" || string(coded.Details) != "7" || coded.Error() != "too much" {
+	if coded, ok := errors.AsType[*tasks.CodedError](err); !errors.Is(err, tasks.ErrFailed) || !ok || coded.Code != "quota" || string(coded.Details) != "7" || coded.Error() != "too much" {
 		t.Errorf("the error is %v with %+v; want ErrFailed with the code quota and the details 7", err, coded)
 	}
 }

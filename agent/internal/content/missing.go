@@ -68,8 +68,7 @@ func (s *Store) isLost(ctx context.Context, c *tasks.Content) (bool, error) {
 		return false, f.Close()
 	}
 
-	var failure *execution.TempError
-	if errors.As(err, &failure) && failure.Lost {
+	if failure, ok := errors.AsType[*execution.TempError](err); ok && failure.Lost {
 		return true, nil
 	}
 	return false, err

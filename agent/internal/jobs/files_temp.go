@@ -55,9 +55,9 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 
 	f, err := svc.backend.OpenTemp(ctx, tempOf(t, hash))
 
-	var missing *execution.TempError
+	missing, isMissing := errors.AsType[*execution.TempError](err)
 	switch {
-	case !errors.As(err, &missing):
+	case !isMissing:
 		return f, err
 	case missing.Lost:
 		text := fmt.Sprintf("%s no longer has this %s; hint: run the job that created it again", t.Worker, what)

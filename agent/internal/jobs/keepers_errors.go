@@ -69,8 +69,8 @@ func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 // explainLostLeader rewrites an error saying that the keepers' node is unavailable, so that it
 // speaks of the keepers' leader instead. Other errors are returned unchanged.
 func explainLostLeader(err error, method string, id tasks.ID) error {
-	var e *api.Error
-	if !errors.As(err, &e) || e.Status != http.StatusServiceUnavailable {
+	e, ok := errors.AsType[*api.Error](err)
+	if !ok || e.Status != http.StatusServiceUnavailable {
 		return err
 	}
 
@@ -123,11 +123,11 @@ func (o *Owners) askForID(ctx context.Context, ending string) (ids []tasks.ID, e
 
 	for _, pool := range pools {
 		found, err := queryPool[api.FoundID](ctx, o, pool, "/v1/ids/"+ending)
-		var answered *api.Error
+		answered, isAnswered := errors.AsType[*api.Error](err)
 		switch {
 		case err == nil:
 			ids = append(ids, found.ID)
-		case errors.As(err, &answered) && answered.Code == api.CodeUnknownTask:
+		case isAnswered && answered.Code == api.CodeUnknownTask:
 		case answered != nil && answered.Code == api.CodeSeveralIDs:
 			return nil, err
 		default:

@@ -69,8 +69,8 @@ func talking(t *testing.T, k *talker, opts ...any) (c *agenttest.Cluster, run, t
 // hasCode checks that an error is an API error with this status, code and words.
 func hasCode(t *testing.T, err error, status int, code string, words ...string) {
 	t.Helper()
-	var e *api.Error
-	if !errors.As(err, &e) || e.Code != code || e.Status != status {
+	e, ok := errors.AsType[*api.Error](err)
+	if !ok || e.Code != code || e.Status != status {
 		t.Errorf("error is %v, want %d %s", err, status, code)
 		return
 	}

@@ -136,11 +136,11 @@ func (sh *shell) run(ctx context.Context, host, line string, stdin io.Reader) (s
 	cmd.Stderr = &stderr
 	err := cmd.Run()
 
-	var exit *exec.ExitError
+	exit, isExit := errors.AsType[*exec.ExitError](err)
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
-	case errors.As(err, &exit):
+	case isExit:
 		return "", sh.explain(host, exit.ExitCode(), stderr.String())
 	case cmd.ProcessState != nil && cmd.ProcessState.Success():
 		return stdout.String(), nil // err only means that the command did not read all of stdin

@@ -203,8 +203,8 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 // ExplainSize adds hints to the error for a project that is too large. It returns other errors
 // unchanged.
 func ExplainSize(e *cmdutil.Env, err error) error {
-	var large *projectdir.TooLargeError
-	if !errors.As(err, &large) {
+	large, ok := errors.AsType[*projectdir.TooLargeError](err)
+	if !ok {
 		return err
 	}
 

@@ -83,9 +83,9 @@ const maxNamedConflicts = 10
 // an earlier conflict, it prints the conflict first, because the user must look at each one.
 // Consecutive tasks with the same conflict share one message.
 func (m *mapper) noteUnwritten(job *openJob, err error) {
-	var last *inplace.ConflictError
+	last, wasConflict := errors.AsType[*inplace.ConflictError](m.failed)
 	switch {
-	case !errors.As(m.failed, &last):
+	case !wasConflict:
 	case cmdmsg.Summary(last.Error()) == cmdmsg.Summary(err.Error()):
 		m.sameConflicts++
 	default:

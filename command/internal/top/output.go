@@ -248,11 +248,11 @@ func (t *tail) read(from, n int) (lines []line, first, end int) {
 func follow(ctx context.Context, connect func() (*client.Client, error), id tasks.ID, to *tail) {
 	for {
 		err := copyOutput(ctx, connect, id, to)
-		var own *api.Error
+		_, isOwn := errors.AsType[*api.Error](err)
 		switch {
 		case ctx.Err() != nil || err == nil:
 			return
-		case errors.As(err, &own):
+		case isOwn:
 			to.addRemark("can't show the output: " + cmdmsg.Summary(err.Error()))
 			return
 		}

@@ -43,8 +43,7 @@ func setupTimeout(a *execution.Attempt) time.Duration { return cmp.Or(a.SetupTim
 // maySucceedAfter reports whether r should try its own build after another attempt's build has
 // failed with err. starterLeft is true if the attempt that started that build has gone.
 func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
-	var built *buildError
-	if errors.As(err, &built) && !maps.Equal(built.secrets, r.attempt.Task.SecretEnv) {
+	if built, ok := errors.AsType[*buildError](err); ok && !maps.Equal(built.secrets, r.attempt.Task.SecretEnv) {
 		return true // the other attempt's token may have expired
 	}
 
@@ -57,9 +56,9 @@ func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
 // explain converts an error from acquiring an entry into the error that the attempt reports. If the
 // build failed, the first attempt to get here also receives the build's output.
 func explain(a *execution.Attempt, err error) error {
-	var failed *buildError
+	failed, buildFailed := errors.AsType[*buildError](err)
 	switch {
-	case errors.As(err, &failed):
+	case buildFailed:
 		failed.showOutput(a)
 		return failed.error
 	case errors.Is(err, dircache.ErrTimeout):

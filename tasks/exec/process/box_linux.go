@@ -69,9 +69,8 @@ func (p *proc) startBoxed(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 
-	var refused *sandbox.Refused
 	var e boxedError
-	if errors.As(err, &refused) && decode(refused.Reason, &e) == nil {
+	if refused, ok := errors.AsType[*sandbox.Refused](err); ok && decode(refused.Reason, &e) == nil {
 		text, cause := p.s.explainInBox(&e)
 		return &Error{Code: e.Code, Text: text, Fault: e.Fault, Err: e.Errno, Cause: cause}
 	}

@@ -116,9 +116,9 @@ func Exhausted(err error) bool {
 // cause. Otherwise it is StopTimeout after a deadline, and StopCancel in any other case.
 func Reason(ctx context.Context) tasks.StopReason {
 	cause := context.Cause(ctx)
-	var stop *tasks.StopError
+	stop, isStop := errors.AsType[*tasks.StopError](cause)
 	switch {
-	case errors.As(cause, &stop):
+	case isStop:
 		return stop.Reason
 	case errors.Is(cause, context.DeadlineExceeded):
 		return tasks.StopTimeout

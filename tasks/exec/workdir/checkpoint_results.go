@@ -265,9 +265,9 @@ func (c *carrier) allFiles(own ownFiles) madeFiles {
 // are marked as unfinished and left out, so outputs never delay a copy for long.
 func (c *carrier) updateLayers(ctx context.Context, own *ownFiles, last bool) error {
 	for {
-		var busy *beingWrittenError
 		err := c.layers.update(ctx, c.saver, c.allFiles(*own), last)
-		if !errors.As(err, &busy) || own.complete[busy.name].from == nil {
+		busy, ok := errors.AsType[*beingWrittenError](err)
+		if !ok || own.complete[busy.name].from == nil {
 			return err
 		}
 

@@ -179,11 +179,11 @@ func (d *Dir) unpack(ctx context.Context, a *execution.Attempt, u *filetree.Unpa
 
 // treeError returns the error of an attempt whose tree could not be unpacked.
 func treeError(err error) error {
-	var at *filetree.PathError
+	at, hasPath := errors.AsType[*filetree.PathError](err)
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &at):
+	case hasPath:
 		return placeError(at.Name, at.Err)
 	case errors.Is(err, filetree.ErrBad):
 		return process.BadInput("input directory: %v", err)

@@ -119,12 +119,12 @@ func (b *taskDirCopier) leaveOut(name, why string) {
 // leaveOutAfter notes that a file was skipped because reading it failed with err. A file that no
 // longer exists gets no note.
 func (b *taskDirCopier) leaveOutAfter(name string, err error) {
-	var at *fs.PathError
+	at, hasPath := errors.AsType[*fs.PathError](err)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case errors.Is(err, fs.ErrPermission):
 		b.leaveOut(name, unreadable)
-	case errors.As(err, &at):
+	case hasPath:
 		b.leaveOut(name, at.Err.Error())
 	default:
 		b.leaveOut(name, err.Error())

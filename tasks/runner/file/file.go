@@ -91,9 +91,8 @@ func run(ctx context.Context, a *execution.Attempt, name string, args []string, 
 
 	s.Door = process.DoorOf(ctx)
 	ex, err := process.Run(ctx, s)
-	var start *process.Error
 	startsInterpreter := len(argv) > 0 && len(entrypoint) == 0
-	if startsInterpreter && errors.As(err, &start) && start.Code == tasks.NotFound {
+	if start, ok := errors.AsType[*process.Error](err); startsInterpreter && ok && start.Code == tasks.NotFound {
 		text := explainMissingInterpreter(name, s.Argv[0], t.Image)
 		cause := missingInterpreter(s.Argv[0], t.Image)
 		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: text, Cause: cause}

@@ -148,9 +148,9 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	}
 
 	ex, err := process.Run(j.ctx, s)
-	var start *process.Error
+	start, neverStarted := errors.AsType[*process.Error](err)
 	switch {
-	case errors.As(err, &start) && (start.Code == tasks.NotFound || start.Code == tasks.NotExecutable):
+	case neverStarted && (start.Code == tasks.NotFound || start.Code == tasks.NotExecutable):
 		err = notFound("git isn't available on this worker: %s; hint: install it, or choose workers that have it", start.Text)
 	case err != nil:
 	case ex.Stopped != 0:

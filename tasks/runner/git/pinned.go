@@ -80,11 +80,11 @@ func (j *job) updateExisting(url string) error {
 	update := func() error { return j.update(m) }
 	err = j.r.mirrors.WithRoom(j.ctx, func() error { return m.hold.Change(j.ctx, update) })
 
-	var failed *gitError
+	failed, gitFailed := errors.AsType[*gitError](err)
 	switch {
 	case errors.Is(err, dircache.ErrDamaged): // the next use replaces it
 		return nil
-	case errors.As(err, &failed):
+	case gitFailed:
 		return failed.explain(url)
 	}
 	return err

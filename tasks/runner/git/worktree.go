@@ -36,8 +36,7 @@ func (j *job) checkout(url, ref, tree string, depth int) error {
 // cloneMirror makes a clone without files, which shares the objects of the mirror.
 func (j *job) cloneMirror(m *mirror, tree string) error {
 	_, err := j.git(schemeFile, "", "clone", "--quiet", "--shared", "--no-checkout", "--no-recurse-submodules", noTemplate(), "--", m.dir, tree)
-	var failed *gitError
-	if errors.As(err, &failed) && failed.says("could not create") && !failed.isFull() {
+	if failed, ok := errors.AsType[*gitError](err); ok && failed.says("could not create") && !failed.isFull() {
 		return process.BadInput("can't create a directory for the repository in %s: %s", filepath.Dir(tree), failed.line())
 	}
 	return err
@@ -97,9 +96,9 @@ func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 			"-c", "filter.lfs.required=true",
 			"lfs", "pull")
 
-		var failed *gitError
+		failed, gitFailed := errors.AsType[*gitError](err)
 		switch {
-		case !errors.As(err, &failed) || failed.isFull():
+		case !gitFailed || failed.isFull():
 			return "", err
 		case failed.says("'lfs' is not a git command"):
 			reason = "git-lfs isn't installed on this worker"

@@ -426,8 +426,7 @@ func TestErrorKeepsItsProperties(t *testing.T) {
 	f := newFixture(t)
 	pid := f.call("pid")
 	r := tasks.Result{State: tasks.StateFailed, Outcome: f.Run(t.Context(), attempt("v1", "fail"))}
-	var coded *tasks.CodedError
-	if !errors.As(r.Err(), &coded) || coded.Code != "quota" || string(coded.Details) != "7" || r.Text != "too much" ||
+	if coded, ok := errors.AsType[*tasks.CodedError](r.Err()); !ok || coded.Code != "quota" || string(coded.Details) != "7" || r.Text != "too much" ||
 		r.Fault != tasks.FaultFinal || r.RetryAfter() != time.Minute {
 		t.Errorf("Run = %+v", r.Outcome)
 	}
