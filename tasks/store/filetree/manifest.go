@@ -18,6 +18,9 @@ const (
 	maxTreeBytes       = 1 << 50
 )
 
+// usualEntryBytes is about what a file with a short name takes in a manifest.
+const usualEntryBytes = 60
+
 // Sum is the SHA-256 of a file's data. Holes don't count as data.
 type Sum = [sha256.Size]byte
 
@@ -88,6 +91,8 @@ func ParseManifest(encoded []byte) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	m.Entries = make([]Listed, 0, min(len(encoded)/usualEntryBytes, MaxManifestEntries))
 
 	var e Listed // describes the end of the previous entry
 	for buf := make([]byte, minBufBytes); len(m.Entries) <= MaxManifestEntries; {

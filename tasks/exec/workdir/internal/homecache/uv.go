@@ -226,7 +226,8 @@ func findInlineScripts(dir string) (names []string) {
 
 	head := make([]byte, scriptHeadBytes)
 	candidates := 0
-	fs.WalkDir(root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
+	tree := os.DirFS(dir) // unlike root.FS, it lists a directory without a stat for each entry
+	fs.WalkDir(tree, ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil || candidates == maxScriptCandidates:
 			return fs.SkipDir
