@@ -8,8 +8,10 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/dispatch"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Class groups the tasks of one owner that have the same requirements, so that the matching workers
@@ -121,6 +123,9 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	if len(sub.Task.SecretEnv) > 0 && !t.SecretsToAnyHost {
 		k.secrets = true
 		k.named = strings.Join(dispatch.GivenNames(*t), "\x00")
+	}
+	if sub.Task.Kind == tasks.Python && inherited.Any(&sub.Task) { // unlike commands, such calls have always had their variables
+		k.release = release.Inheritance
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
 	k.cacheDirs = cacheDirsOf(&sub.Task)

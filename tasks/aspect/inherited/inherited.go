@@ -51,6 +51,9 @@ func Of(t *tasks.Task) (v Variables) {
 	return v
 }
 
+// Any reports whether t inherits anything.
+func Any(t *tasks.Task) bool { return t.Notes[taskmeta.Inherited] != "" }
+
 // Copy makes to inherit what from does, which may be nothing. It does not change other copies of to.
 func Copy(to, from *tasks.Task) {
 	if note := from.Notes[taskmeta.Inherited]; note != to.Notes[taskmeta.Inherited] {

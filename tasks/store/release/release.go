@@ -13,6 +13,8 @@ const (
 	Oldest = 12
 	// Manifests is the first release whose keepers can store the manifest of a directory.
 	Manifests = 13
+	// Inheritance is the first release whose workers give a task the variables that it inherits.
+	Inheritance = 13
 )
 
 // Check returns an error if the agent on the named host, which runs release n, is too old for a
