@@ -204,11 +204,13 @@ type LinePrinter struct {
 // Tags holds the input of each task of a map job, by the index of the task's events, for -tag.
 type Tags map[int]string
 
-// Add records the input of a task. It does nothing if t is nil. A newline is escaped, so that the
-// tag stays on the line that it belongs to.
+var tagEscaper = strings.NewReplacer("\n", `\n`, "\t", " ")
+
+// Add records the input of a task. It does nothing if t is nil. The tag must stay one field of
+// one line, so a newline is escaped, and the tabs between several values become spaces.
 func (t Tags) Add(index int, input string) {
 	if t != nil {
-		t[index] = strings.ReplaceAll(input, "\n", `\n`)
+		t[index] = tagEscaper.Replace(input)
 	}
 }
 

@@ -26,7 +26,7 @@ func (r *trainer) end(output string, status int) {
 }
 
 func TestTagPutsInputBeforeEachLine(t *testing.T) {
-	const first, second = "a\tx\t1\na\tx\tno end\n", "b\tx\t2\n"
+	const first, second = "a x\t1\na x\tno end\n", "b x\t2\n"
 
 	for flags, want := range map[string]string{
 		"":           second + first,
