@@ -73,7 +73,7 @@ func (r *Rotation) adoptLocked(c secret.Chain, isReplaceable bool) {
 		return
 	}
 
-	r.Conns.Logger.Info("agent: now using the new secret in the file", "file", r.File)
+	r.Conns.Logger.Info("agent: now using a new secret", "file", r.File)
 	r.Disconnect()
 	r.Adopted()
 }

@@ -261,6 +261,7 @@ func (p *agentProcess) serve(signals <-chan os.Signal, pair func(context.Context
 		case <-p.agent.Done(): // it has left the pool, but tasks may still run
 			stop = true
 			if !p.agent.StartsAgain() {
+				p.log().Info("agent: this host has left the pool, so its agent is stopping")
 				defer endSupervisor(signals)
 			}
 		case s := <-signals:

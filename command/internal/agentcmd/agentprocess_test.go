@@ -242,9 +242,12 @@ func TestAgentEndsWhenTerminalCloses(t *testing.T) {
 func TestAgentEndsAfterLeaveRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newFakeAgent()
-		calls, _ := serveIn(t, a, nil, func(chan<- os.Signal) { close(a.done) })
+		calls, said := serveIn(t, a, nil, func(chan<- os.Signal) { close(a.done) })
 		if calls != "drain@0s, leave@0s, close@0s" {
 			t.Errorf("calls %s, want it to wait for its tasks", calls)
+		}
+		if !strings.Contains(said, "has left the pool") {
+			t.Errorf("the agent says %q, want the reason why it stops", said)
 		}
 	})
 }

@@ -29,7 +29,7 @@ type narrator struct {
 }
 
 func newNarrator(out cmdmsg.Printer) *log.Logger {
-	return logs.New(&narrator{out: out, ran: newThrottle(out, "more tasks are running than fit here; hint: to log each of them, use -log-level INFO")})
+	return logs.New(&narrator{out: out, ran: newThrottle(out, "tasks are ending too fast to list each one; hint: to log them all, use -log-level INFO")})
 }
 
 func (n *narrator) Enabled(l logs.Level) bool { return l != logs.Debug }
@@ -55,17 +55,21 @@ func (n *narrator) Write(e logs.Entry) error {
 
 func isCommand(f logs.Field) bool { return f.Key == "command" }
 
+var causeKeys = []string{"err", "error", "cause", "reason", "text"}
+
 // sentence returns an event with its fields, which go before any hint. A field that holds a cause
-// follows a colon, and the others are put in parentheses.
+// follows a colon, and the others are put in parentheses. A switch appears only if it is on.
 func sentence(event string, fields []logs.Field) string {
 	var details []string
 	cause := ""
 	for _, f := range fields {
-		switch f.Key {
-		case "err", "error", "cause", "reason", "text":
+		switch name := strings.ReplaceAll(f.Key, "_", " "); {
+		case slices.Contains(causeKeys, f.Key):
 			cause += ": " + f.Value
-		default:
-			details = append(details, strings.ReplaceAll(f.Key, "_", " ")+" "+f.Value)
+		case f.Value == "true":
+			details = append(details, name)
+		case f.Value != "false":
+			details = append(details, name+" "+f.Value)
 		}
 	}
 
@@ -81,8 +85,11 @@ func ranSentence(fields []logs.Field) string {
 		value[f.Key] = f.Value
 	}
 
+	who := cmp.Or(value["owner"], value["name"])
 	ending := ": " + strings.ReplaceAll(value["reason"], "_", " ")
 	switch value["reason"] {
+	case "not_found", "not_executable", "setup_failed", "refused":
+		return printable.Text(fmt.Sprintf("couldn't start %q for %s%s", value["command"], who, ending))
 	case "ok":
 		ending = ""
 	case "exit":
@@ -90,7 +97,5 @@ func ranSentence(fields []logs.Field) string {
 	case "signal":
 		ending = ": killed by " + value["signal"]
 	}
-
-	who := cmp.Or(value["owner"], value["name"])
 	return printable.Text(fmt.Sprintf("ran %q for %s in %s%s", value["command"], who, value["took"], ending))
 }

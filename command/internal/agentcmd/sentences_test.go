@@ -28,12 +28,18 @@ func TestNarratorSpeaksInSentences(t *testing.T) {
 	log.Warn("agent: can't read a file; hint: delete it", "file", "/a", "err", errors.New("it is\x1b damaged"))
 	log.Info("worker: attempt ended", "name", "laptop", logs.Quoted("command", "make test"), "took", 2*time.Second, "reason", "ok", "exit", 0)
 	log.Info("worker: attempt ended", "name", "laptop", "command", "false", "took", time.Second, "reason", "exit", "exit", 1, "owner", "dev@laptop")
+	log.Info("worker: attempt ended", "name", "laptop", "command", "nosuch", "took", time.Second, "reason", "not_found", "exit", 127)
+	log.Info("agent: a host was invited", "name", "nas", "only_token", false)
+	log.Info("agent: a host was invited", "name", "nas", "only_token", true)
 
 	want := `scagent: this host can run tasks again
 scagent: warning: can't read a file (file /a): it is\x1b damaged
 scagent: hint: delete it
 scagent: ran "make test" for laptop in 2s
 scagent: ran "false" for dev@laptop in 1s: exit status 1
+scagent: couldn't start "nosuch" for laptop: not found
+scagent: a host was invited (name nas)
+scagent: a host was invited (name nas, only token)
 `
 	if b.String() != want {
 		t.Errorf("the agent says:\n%s\nwant:\n%s", &b, want)
