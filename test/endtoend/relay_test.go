@@ -245,7 +245,7 @@ func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, section, ok := strings.Cut(string(manual), "\n## Machines at home, in the office and in the cloud\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ = strings.Cut(section, "\n##")
 	if n := strings.Count(section, "\n"); !ok || n > 40 {
 		t.Fatalf("the section has %d lines; want at most 40", n)
 	}
