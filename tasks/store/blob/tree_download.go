@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,12 +24,19 @@ const (
 	// maxMemberDownloads is how many members of a tree are downloaded at once.
 	maxMemberDownloads = 8
 
+	// maxTreeDownloads is how often FetchTree tries to complete a tree whose members turn out to be damaged.
+	maxTreeDownloads = 8
+
 	// TreeDescriptors is how many files and connections the download of a tree may have open.
 	TreeDescriptors = 2 * maxMemberDownloads
 
 	// followInterval is how often Follow looks for the blob that it is waiting for.
 	followInterval = 10 * time.Millisecond
 )
+
+// errMemberGone means that a stored member was removed during the download of its tree. That happens
+// when another reader finds it damaged.
+var errMemberGone = fmt.Errorf("%w: a part of the directory was removed during its download", ErrNotFound)
 
 // FetchTree is like Fetch, for the name of a tree. It downloads only the members that the store
 // lacks, and of those only the files that their relatives lack. The Tree is readable until ctx ends.
@@ -52,12 +60,19 @@ func (s *Store) FetchTree(ctx context.Context, r Request) (*Tree, error) {
 	t, err := s.openTree(r.Name, open)
 	if err == nil {
 		s.relate(&file, host, file.Name)
-	} else if err = s.downloadTree(ctx, r, host, s.fetchAndHold); err == nil {
-		defer s.Release(r.Name)
-		t, err = s.openTree(r.Name, open)
 	}
-	if err != nil {
-		return nil, err
+
+	for tries := 0; err != nil; tries++ {
+		if tries == maxTreeDownloads {
+			return nil, err
+		}
+
+		if err = s.downloadTree(ctx, r, host, s.fetchAndHold); err == nil {
+			t, err = s.openTree(r.Name, open)
+			s.Release(r.Name)
+		} else if !errors.Is(err, errMemberGone) {
+			return nil, err
+		}
 	}
 
 	if e := s.lookup(file.Name); e != nil && s.isCached(e) { // otherwise the master on this node holds it
@@ -116,8 +131,8 @@ func (s *Store) downloadTree(ctx context.Context, r Request, host string, get fu
 	// Hold what is here, or the first downloads could evict it.
 	var added []string
 	for _, member := range m.Members {
-		if s.Hold(member.Hash) == nil {
-			defer s.Release(member.Hash)
+		if release, found := s.holdUnlessLost(member.Hash); found {
+			defer release()
 		} else {
 			added = append(added, member.Hash)
 		}
@@ -165,7 +180,31 @@ func (s *Store) downloadTree(ctx context.Context, r Request, host string, get fu
 	if len(plans) == 0 {
 		s.senders.measure(host, wholeBytes, time.Since(began))
 	}
-	return s.Hold(r.Name)
+	if s.Hold(r.Name) != nil {
+		return errMemberGone
+	}
+	return nil
+}
+
+// holdUnlessLost holds a blob if the store has it. release does nothing if that copy was removed
+// meanwhile, because the holds on a new copy belong to others.
+func (s *Store) holdUnlessLost(hash string) (release func(), found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	e := s.blobs[hash]
+	if e == nil {
+		return nil, false
+	}
+	s.holdLocked(hash, e, 1)
+
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !e.holdsLost {
+			s.releaseLocked(hash)
+		}
+	}, true
 }
 
 // awaitTurn waits until nobody else is downloading a tree, and returns the caller's transfer.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -321,6 +322,58 @@ func TestEvictingAPrefetchedTreeSparesTheEarlierVersion(t *testing.T) {
 
 		if after := to.Stats(); after.Bytes != before.Bytes {
 			t.Errorf("the store has %d bytes, want the %d of the first version", after.Bytes, before.Bytes)
+		}
+	})
+}
+
+// beforeEach calls a function before each request.
+type beforeEach struct {
+	http.RoundTripper
+	do func(*http.Request)
+}
+
+func (b beforeEach) RoundTrip(req *http.Request) (*http.Response, error) {
+	b.do(req)
+	return b.RoundTripper.RoundTrip(req)
+}
+
+// A task reads a tree while it is downloaded, and so may be the first to notice what a power cut has done.
+func TestMemberThatIsFoundDamagedDuringADownloadIsFetchedAgain(t *testing.T) {
+	inTreeBubble(t, func(t *testing.T, l *treeLink, to *Store) {
+		d := newDirectory()
+		l.fetch(t, to, "a", d)
+
+		name, want := d.with(1, 3, randomBytes(200, 5000)).put(t, l.from)
+		unchanged, changed := l.from.blobsOf(name)[0], l.from.blobsOf(name)[1]
+
+		pack := to.lookup(unchanged)
+		to.Close()
+		os.WriteFile(pack.path, make([]byte, pack.size), 0o600)
+		to = openWithChunks(t, to.dir)
+
+		read := sync.OnceFunc(func() {
+			if _, err := readBlob(to, unchanged); !errors.Is(err, ErrDamaged) {
+				t.Errorf("reading the pack gives %v, want ErrDamaged", err)
+			}
+		})
+		link := beforeEach{l, func(req *http.Request) {
+			if strings.Contains(req.URL.Path, changed) {
+				read()
+			}
+		}}
+
+		r := l.request("a", name, len(want))
+		r.From = func(name string, _ bool) Route { return Route{URL: "http://a" + Path + name, Transport: link} }
+		tree, err := to.FetchTree(t.Context(), r)
+		if err != nil {
+			t.Fatalf("FetchTree = %v", err)
+		}
+
+		if got, err := io.ReadAll(tree); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("the tree has other data: %d bytes, %v", len(got), err)
+		}
+		if tree.Close(); to.Stats().Held > 0 {
+			t.Errorf("%d blobs are still held", to.Stats().Held)
 		}
 	})
 }
