@@ -39,11 +39,7 @@ func TestWorlds(t *testing.T) {
 	}
 	began, faults := time.Now(), 0
 	for seed := *simFrom; seed < *simFrom+uint64(n); seed++ {
-		p := drawPlan(seed)
-		p.drawDefects()
-		p.drawCuts()
-		p.drawLong()
-		p.drawBatches()
+		p := drawWorld(seed)
 		faults += len(p.faults)
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			if wrong := simulate(t, p); wrong != nil {
@@ -53,6 +49,23 @@ func TestWorlds(t *testing.T) {
 	}
 	took := time.Since(began)
 	t.Logf("%d seeds from %d, %d faults, in %v: %.0f seeds/s", n, *simFrom, faults, took.Round(time.Millisecond), float64(n)/took.Seconds())
+}
+
+// drawWorld returns the plan that TestWorlds uses for a seed.
+func drawWorld(seed uint64) *plan {
+	p := drawPlan(seed)
+	p.drawDefects()
+	p.drawCuts()
+	p.drawLong()
+	p.drawBatches()
+	return p
+}
+
+// In this world, a task is listed while it waits for a further attempt, and its first one is still in a worker's queue.
+func TestStatusOfQueuedAttemptThatIsBeingReplaced(t *testing.T) {
+	if wrong := simulate(t, drawWorld(7292)); wrong != nil {
+		t.Error(strings.Join(wrong, "\n"))
+	}
 }
 
 // TestWorldsThatFailed repeats worlds that once failed. The bugs that they found are fixed.

@@ -146,7 +146,7 @@ func (t *task) workerReason() *tasks.Wait {
 		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name, Detail: t.restoredText()}
 	}
 
-	return t.run.m.sched.QueueWait(&t.Task)
+	return t.run.m.sched.QueueWait(&t.Task, &w.Worker)
 }
 
 // diskReasonLocked returns a reason for waiting if r is paused because one of its tasks has no disk

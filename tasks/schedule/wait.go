@@ -78,9 +78,10 @@ func (s *Scheduler) BoundWait(t *Task) *tasks.Wait {
 	return wait
 }
 
-// QueueWait returns the reason why t, which is in its worker's queue, hasn't started there.
-func (s *Scheduler) QueueWait(t *Task) *tasks.Wait {
-	w, c := t.Worker, t.Class
+// QueueWait returns the reason why t, which is in the queue of w, hasn't started there. w differs from
+// t.Worker if t is also waiting for a further attempt.
+func (s *Scheduler) QueueWait(t *Task, w *Worker) *tasks.Wait {
+	c := t.Class
 	wait := &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: c.key.need}
 
 	if name := w.Info.Resources.Lacks(c.resources, w.Reservations.Total()); name != "" {
