@@ -79,7 +79,7 @@ func TestActionsSayThatTheAgentIsStopped(t *testing.T) {
 	p.expectErrors("net::ERR_", "status of 503")
 	p.click("#now a", "later")
 	p.sees(".one button", "Hold")
-	c.stop("m")
+	c.kill("m") // the page may or may not see a stopping agent drain, which changes its buttons
 
 	const message = "The agent didn’t answer"
 	t.Run("hold", func(t *testing.T) {
