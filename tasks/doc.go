@@ -65,7 +65,7 @@
 //   - The master is the agent that stores a job and assigns its tasks. It is
 //     usually the one that submitted the job.
 //   - A runner is the code on a worker that executes one kind of task. It
-//     returns an Outcome, and that of the final attempt becomes the task's Result.
+//     returns an Outcome. The final attempt's Outcome becomes the task's Result.
 //   - A blob is a file in an agent's store, named by its hash. A tree is a blob that packs many
 //     files, like an archive.
 //

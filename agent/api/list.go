@@ -44,7 +44,7 @@ func WithCommon(own, common *tasks.Task) tasks.Task {
 	return t
 }
 
-// DraftFiles supplies the files that a unsent.Draft is missing, or gives the reason why the client
+// DraftFiles supplies the files that an unsent.Draft is missing, or gives the reason why the client
 // can't send them.
 type DraftFiles struct {
 	Files     *RetryFiles `json:"files,omitempty"`

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/aspect/ownership"
 )
 
-// DraftPlace identifies the user, host and directory for which the file paths in a unsent.Draft are
+// DraftPlace identifies the user, host and directory for which the file paths in an unsent.Draft are
 // valid.
 type DraftPlace struct{ user, host, dir string }
 

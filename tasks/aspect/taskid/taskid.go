@@ -19,8 +19,8 @@ const (
 	maxTail = 1<<40 - 1 // the highest value of an ID's last five bytes
 )
 
-// OwnedBy returns id with its node prefix replaced by that of the given node ID, which keeps its time.
-// The zero ID is returned unchanged.
+// OwnedBy returns id with the prefix of the given node. The ID's time stays the same, and the zero ID
+// is returned unchanged.
 func OwnedBy(id tasks.ID, node string) tasks.ID {
 	if owner, err := ownerOf(node); err == nil && !id.IsZero() {
 		copy(id[:], owner[:ownerBytes])

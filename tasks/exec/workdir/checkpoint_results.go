@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// ResultSaver is a execution.CheckpointSaver that also stores the task's results so far
+// ResultSaver is an execution.CheckpointSaver that also stores the task's results so far
 // (tasks.CheckpointResults) with each copy.
 type ResultSaver interface {
 	// SaveWithResults saves a copy as Save does, and calls results after it has read r. Only

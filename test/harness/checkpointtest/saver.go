@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// Saver is a execution.CheckpointSaver that keeps the last copy in memory.
+// Saver is an execution.CheckpointSaver that keeps the last copy in memory.
 type Saver struct {
 	// OnRead, if not nil, is called after the first byte of each copy. While a task runs, use SetOnRead.
 	OnRead func()
