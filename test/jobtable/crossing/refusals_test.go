@@ -29,7 +29,7 @@ var refusals = []refusal{
 	{word: "-attempts", others: "-hedge -out-temp", reason: "these may start a task twice"},
 	{word: "-dir", others: "-checkpoint -setup", reason: "these belong to the work directory"},
 	{word: "-own-home", others: "-host-home", reason: "a task has one home directory"},
-	{word: "-image", others: "-dir", reason: "an image hides the directories of the worker"},
+	{word: "-image", others: "-dir -host-home", reason: "an image hides the directories of the worker"},
 	{word: "-reuse", others: "-dir -every -all -n", reason: "a key stands for one result of known contents"},
 	{word: "-renew", others: "-dir -every -all -n", reason: "it implies -reuse"},
 	{word: "-project", others: "-reuse -renew -every -dir -all -n", reason: "one run of each task changes the directory"},
