@@ -30,7 +30,7 @@ func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.Submit
 
 	t := r.Task.Task()
 	outputs := t.AllOutputs()
-	if o.Flags.IsSet("out-dir") && len(outputs)+len(o.Outputs) == 0 {
+	if o.Flags.IsSet("out-dir") && len(outputs)+len(o.Outputs)+len(o.Temp) == 0 && !o.HasProject() {
 		return nil, nil, jobflags.ErrOutDirAlone
 	}
 

@@ -101,6 +101,10 @@ var fixedScenarios = map[string]scenario{
 		Verb: mapList, Watcher: followed, Course: once, Options: []string{"-project", "-out-temp frames{#}", "-out-dir results"},
 		ResultBytes: 300,
 	},
+	"the project of a task file comes back to -out-dir": {
+		Verb: submit, Watcher: followed, Course: once, Options: []string{"-project", "-out-dir results", "-task task.json"},
+		ResultBytes: 300,
+	},
 	"-renew is refused under its own name": {
 		Verb: submit, Watcher: detachedWait, Course: once, Options: []string{"-all -no-prefix", "-renew"},
 	},
