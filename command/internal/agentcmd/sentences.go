@@ -25,11 +25,18 @@ func (o *Options) speaksSentences() bool {
 type narrator struct {
 	mu  sync.Mutex
 	out cmdmsg.Printer
-	ran *throttle
+
+	// Failures have a limit of their own, so that a flood of successes doesn't hide them.
+	succeeded, failed *throttle
 }
 
 func newNarrator(out cmdmsg.Printer) *log.Logger {
-	return logs.New(&narrator{out: out, ran: newThrottle(out, "tasks are ending too fast to list each one; hint: to log them all, use -log-level INFO")})
+	const tooFast = " too fast to list each one; hint: to log them all, use -log-level INFO"
+	return logs.New(&narrator{
+		out:       out,
+		succeeded: newThrottle(out, "tasks are ending"+tooFast),
+		failed:    newThrottle(out, "tasks are failing"+tooFast),
+	})
 }
 
 func (n *narrator) Enabled(l logs.Level) bool { return l != logs.Debug }
@@ -44,7 +51,11 @@ func (n *narrator) Write(e logs.Entry) error {
 	case e.Level == logs.Warn:
 		n.out.Warn("%s", sentence(event, e.Fields))
 	case pkg == "worker" && slices.ContainsFunc(e.Fields, isCommand): // an attempt has ended
-		n.ran.say(ranSentence(e.Fields))
+		limit := n.failed
+		if slices.ContainsFunc(e.Fields, isSuccess) {
+			limit = n.succeeded
+		}
+		limit.say(ranSentence(e.Fields))
 	case pkg == "hook":
 		n.out.Status("hook %s", sentence(event, e.Fields))
 	case pkg == "agent", pkg == "keeper": // the other packages log only their inner workings at this level
@@ -54,6 +65,8 @@ func (n *narrator) Write(e logs.Entry) error {
 }
 
 func isCommand(f logs.Field) bool { return f.Key == "command" }
+
+func isSuccess(f logs.Field) bool { return f.Key == "reason" && f.Value == "ok" }
 
 var causeKeys = []string{"err", "error", "cause", "reason", "text"}
 

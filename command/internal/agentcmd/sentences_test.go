@@ -58,6 +58,12 @@ func TestNarratorSaysOnceThatItOmitsTasks(t *testing.T) {
 		if lines, hints := strings.Count(b.String(), "\n"), strings.Count(b.String(), "hint:"); lines > 2*maxAnnouncements || hints != 1 {
 			t.Errorf("5,000 tasks in 5 s got %d lines, with %d hints", lines, hints)
 		}
+
+		log.Info("worker: attempt ended", "command", "false", "reason", "exit", "exit", 1)
+		log.Info("worker: attempt ended", "command", "false", "reason", "exit", "exit", 2)
+		if !strings.Contains(b.String(), "exit status 2") {
+			t.Errorf("the successes hide a failure:\n%s", &b)
+		}
 	})
 }
 
