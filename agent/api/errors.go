@@ -94,7 +94,7 @@ const CodeWorkerToken = "worker_token"
 // for the agent's user or root.
 const CodeOwnerOnly = "owner_only"
 
-// CodeTooOld is the code with which a command refuses an agent whose release is too old for it.
+// CodeTooOld is the code of a refusal because an agent's release is too old for a command or a job.
 const CodeTooOld = "too_old"
 
 // ErrWorkerToken is returned when a node has only a worker token, or a certificate with the same

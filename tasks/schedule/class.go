@@ -124,7 +124,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.secrets = true
 		k.named = strings.Join(dispatch.GivenNames(*t), "\x00")
 	}
-	if sub.Task.Kind == tasks.Python && inherited.Any(&sub.Task) { // unlike commands, such calls have always had their variables
+	if inherited.AreRequired(&sub.Task) {
 		k.release = release.Inheritance
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)

@@ -39,7 +39,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	case w.Info.TooOld:
 		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this pool"}
 	case w.Info.Release < k.release:
-		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this job"}
+		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "Python calls that inherit variables"}
 	case !slices.Contains(w.Info.Kinds, k.kind):
 		return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(k.kind)}
 	case k.ship != "" && k.ship != w.Info.Ships:
@@ -105,6 +105,9 @@ func (s *Scheduler) Explain(c *Class) string {
 		if len(names) == n {
 			if why.Code == tasks.MismatchNotNamed {
 				why.Needs = phrase.Shorten(strings.Join(c.only, " or "), 100)
+			}
+			if why.Code == tasks.MismatchTooOld {
+				return wording.Shared(why, names) + "; hint: upgrade scagent there"
 			}
 			return wording.Shared(why, names)
 		}

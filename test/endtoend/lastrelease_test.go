@@ -28,6 +28,7 @@ func TestWithLastRelease(t *testing.T) {
 		"old keepers succeed a current leader": func(l *mixedLab) { l.checkKeepers(current, old) },
 		"current keepers succeed an old one":   func(l *mixedLab) { l.checkKeepers(old, current) },
 		"keepers are upgraded while jobs run":  func(l *mixedLab) { l.checkRollingUpgrade(old, current) },
+		"Python calls keep their variables":    func(l *mixedLab) { l.checkVariablesOfCalls(old, current) },
 		"jobs survive an upgrade":              func(l *mixedLab) { l.checkRestarts(old, current) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -184,6 +185,35 @@ func (l *mixedLab) checkPipe(old, current string) {
 	if got := pipe.await().ok(l.t); got != text {
 		l.t.Errorf("the output has %d bytes, and differs from the %d of the input", len(got), len(text))
 	}
+}
+
+// checkVariablesOfCalls submits Python calls that inherit a variable, which an old worker would ignore.
+func (l *mixedLab) checkVariablesOfCalls(old, current string) {
+	need(l.t, "python3")
+	a, b := l.install(old, l.all[0], "old"), l.install(current, l.all[1], "current")
+	assemble(l.t, patience, a.agent, b.agent)
+
+	project := l.t.TempDir()
+	if err := os.WriteFile(project+"/mode.py", []byte("import os\ndef get(*_): return os.getenv('MODE')\n"), 0o644); err != nil {
+		l.t.Fatal(err)
+	}
+	call := func(through installation, command string, args ...string) *result {
+		line := []string{"env", "-C", project, "MODE=fast", current, command, "-addr", "unix://" + through.socket, "-project", "-py", "mode.py:get"}
+		return start(l.t, through.host.Command(append(line, args...)...)).await()
+	}
+
+	if got := call(b, "submit").ok(l.t); !strings.Contains(got, "fast") {
+		l.t.Errorf("the call returns %q, want the value of MODE", got)
+	}
+
+	b.run("keep", "old").ok(l.t)
+	l.awaitLeader(b, "old")
+	for _, r := range []*result{call(a, "submit"), call(b, "submit", "-detach"), call(b, "map", "-detach", ":::", "1", "2")} {
+		if want := "on old is too old for Python calls"; r.status == 0 || !strings.Contains(r.stderr, want) {
+			l.t.Errorf("%v\nwant a failure with %q", r, want)
+		}
+	}
+	call(b, "submit", "-detach", "-inherit-env=false").ok(l.t)
 }
 
 // checkKeepers loses a leader that has accepted jobs. The two keepers of the other version must finish them.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -30,6 +31,7 @@ func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, 
 		converter: converter{ctx: svc.withImages(ctx, req.Target, false), b: svc.backend},
 		blocks:    bufio.NewScanner(lines),
 		held:      owners.newHeldBlobs(),
+		check:     owners.checkKeepersFor,
 	}
 	defer body.held.release()
 	body.blocks.Buffer(make([]byte, blockBytes), MaxTaskBytes)
@@ -54,12 +56,13 @@ func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, 
 const blockBytes = 32 << 10
 
 // batchBody is the request body that forwards a batch to the keepers. It resolves image references
-// in tasks, and passes all other lines on without parsing them. After an error the body is
+// in tasks, and passes all other lines on unchanged. After an error the body is
 // incomplete, so the keepers drop the batch.
 type batchBody struct {
 	converter converter
 	blocks    *bufio.Scanner // yields blocks of complete lines
 	held      *heldBlobs
+	check     func(*tasks.Task) error // for the first task, which stands for all; then nil
 	unread    bytes.Buffer
 	err       atomic.Pointer[error] // saved because net/http would report it as a broken connection
 }
@@ -81,6 +84,10 @@ func (b *batchBody) fill() error {
 	}
 
 	for line := range bytes.Lines(b.blocks.Bytes()) {
+		if err := b.checkFirst(line); err != nil {
+			return err
+		}
+
 		line, err := b.resolve(line)
 		if err != nil {
 			return err
@@ -89,6 +96,20 @@ func (b *batchBody) fill() error {
 		b.unread.Write(line)
 	}
 	return nil
+}
+
+func (b *batchBody) checkFirst(line []byte) error {
+	check := b.check
+	if check == nil {
+		return nil
+	}
+	b.check = nil
+
+	t, err := api.ParseBatchTask(line)
+	if err != nil {
+		return nil // the keepers report it
+	}
+	return check(t.Task())
 }
 
 // imageReference matches the tasks that may name an image by a reference.

@@ -1,10 +1,15 @@
 package jobs
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // PoolOf returns the keepers' node, the member named "pool", even if it has failed. kept reports
@@ -59,4 +64,19 @@ func (o *Owners) presentPools() (ids []string) {
 		}
 	}
 	return ids
+}
+
+// checkKeepersFor returns an error if a keeper that may come to schedule t is too old for it.
+func (o *Owners) checkKeepersFor(t *tasks.Task) error {
+	if !inherited.AreRequired(t) {
+		return nil
+	}
+
+	for m := range o.Present() {
+		n := release.Number(m.Document.Release) // 0 until the document has arrived
+		if err := release.CheckInheritance(m.Name, n); err != nil && n != 0 && m.Traits.Has(membership.Keeper) {
+			return &api.Error{Code: api.CodeTooOld, Message: err.Error(), Status: http.StatusConflict}
+		}
+	}
+	return nil
 }

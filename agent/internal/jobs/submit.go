@@ -128,6 +128,9 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	if pool == "" || err != nil {
 		return nil, err
 	}
+	if err := owners.checkKeepersFor(&s.Task); err != nil {
+		return nil, err
+	}
 
 	c := call{route: "POST /v1/tasks", query: query, header: req.header()}
 	body := encode(api.SubmitBody(s, req.Options))

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // readJob implements -job. It writes a reply for each call of a detached job, with the call's
@@ -39,7 +40,7 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 		return err
 	}
 
-	b.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run.Run, Calls: run.Count}})
+	b.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Release: release.Current, Run: run.Run, Calls: run.Count}})
 	b.ledger.accept(&request{End: true})
 
 	files := b.newResultFiles(watch.Receiver)

@@ -123,6 +123,7 @@ const (
 // ready is the first reply, which describes the batch that was opened.
 type ready struct {
 	Protocol  int      `json:"protocol"`
+	Release   int      `json:"release"` // release 12 omits it
 	Run       tasks.ID `json:"run"`
 	Slots     int      `json:"slots"`
 	Calls     int      `json:"calls,omitempty"`      // with -job, the number of calls in the job

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -66,7 +67,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 
 	run := s.batch.Run
 	stop.Submitted(run)
-	first := &ready{Protocol: protocolVersion, Run: run, Slots: slots, LacksPath: s.project.lacksPath}
+	first := &ready{Protocol: protocolVersion, Release: release.Current, Run: run, Slots: slots, LacksPath: s.project.lacksPath}
 	first.Credentials = s.options.Credentials(s.sender.Env)
 	if s.options.resultsDir != "" {
 		first.HashSeed = opaque.HashSeed(run)

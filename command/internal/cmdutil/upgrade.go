@@ -6,13 +6,21 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/inherited"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // CheckRelease returns an error with the code too_old if this command can't work with the agent
-// that info describes.
-func CheckRelease(info *api.Info) error {
-	if err := release.Check(info.Name, release.Number(info.Release)); err != nil {
+// that info describes, or can't give it the task t.
+func CheckRelease(info *api.Info, t *tasks.Task) error {
+	n := release.Number(info.Release)
+	err := release.Check(info.Name, n)
+	if err == nil && inherited.AreRequired(t) {
+		err = release.CheckInheritance(info.Name, n)
+	}
+
+	if err != nil {
 		return &api.Error{Code: api.CodeTooOld, Message: err.Error(), Status: http.StatusConflict}
 	}
 	return nil

@@ -56,11 +56,11 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		c.Notify() // sends nothing: later streams include notices for the user
 
 		if info, err := c.Info(ctx); err == nil { // if the agent doesn't answer, the submission will report it
-			if err := cmdutil.CheckRelease(&info); err != nil {
+			o.InheritVariables(e, &b.Task, info.Posture == "secured")
+			if err := cmdutil.CheckRelease(&info, &b.Task); err != nil {
 				return 0, err
 			}
 			e.NoteJoinError(&info)
-			o.InheritVariables(e, &b.Task, info.Posture == "secured")
 		}
 
 		if err := o.ResolveHosts(ctx, e, c); err != nil {

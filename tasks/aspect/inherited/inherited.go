@@ -51,8 +51,11 @@ func Of(t *tasks.Task) (v Variables) {
 	return v
 }
 
-// Any reports whether t inherits anything.
-func Any(t *tasks.Task) bool { return t.Notes[taskmeta.Inherited] != "" }
+// AreRequired reports whether t must stay away from agents that ignore inherited variables. That holds
+// for Python calls, which had their variables in those releases too. Commands did not.
+func AreRequired(t *tasks.Task) bool {
+	return t.Kind == tasks.Python && t.Notes[taskmeta.Inherited] != ""
+}
 
 // Copy makes to inherit what from does, which may be nothing. It does not change other copies of to.
 func Copy(to, from *tasks.Task) {

@@ -25,3 +25,13 @@ func Check(name string, n Number) error {
 	}
 	return fmt.Errorf("the scagent on %s is too old, because this one works only with release %d or later; hint: upgrade it, and restart its agent", name, Oldest)
 }
+
+// CheckInheritance returns an error if the agent on the named host, which runs release n, could give
+// Python calls to a worker that ignores their inherited variables.
+func CheckInheritance(name string, n Number) error {
+	if n >= Inheritance {
+		return nil
+	}
+	return fmt.Errorf("the scagent on %s is too old for Python calls that inherit variables; hint: upgrade it, and restart its agent; "+
+		"hint: or add -inherit-env=false, and list the variables in -env", name)
+}

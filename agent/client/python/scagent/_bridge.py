@@ -18,6 +18,9 @@ from ._notices import split_hints, warn
 
 PROTOCOL = 1
 
+# An older binary neither sends inherited variables nor names the credentials.
+MIN_RELEASE = 13
+
 # These errors are fatal even if they carry a call's id: the bridge sends them
 # in answer to each unfinished call before it exits.
 FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
@@ -25,6 +28,7 @@ FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 # Replacements for phrases in the bridge's messages. The bridge mentions
 # command-line flags, but a Python user knows only the keyword options.
 TERMS = {
+    "-inherit-env=false": "inherit_env=False",
     "-project-root: ": "project: ",
     "individual files with -in": "individual files with inputs=",
     "with {#} in the name": "with its argument in the name",
@@ -144,7 +148,8 @@ class Bridge:
         except ValueError:
             ready = {}
 
-        if ready.get("protocol") != PROTOCOL:
+        is_too_old = ready.get("release", 0) < MIN_RELEASE
+        if ready.get("protocol") != PROTOCOL or is_too_old:
             raise BrokenPool(
                 f"{self._program} isn't compatible with this package. "
                 "Install both from the same scagent release."

@@ -109,7 +109,7 @@ class EndTest(Case):
     def test_fatal_answer_breaks_the_executor_and_names_options(self) -> None:
         program = self.write("program", """\
             #!/bin/sh
-            echo '{"ready": {"protocol": 1}}'
+            echo '{"ready": {"protocol": 1, "release": 13}}'
             read modules
             printf '{"id": 1, "error": {"reason": "no_match", '
             echo '"message": "n4 has only a worker token"}}'
@@ -120,6 +120,18 @@ class EndTest(Case):
         with mock.patch.dict(os.environ, SCAGENT_PROGRAM=str(program)):
             with self.assertRaisesRegex(scagent.BrokenPool, "allow_token"):
                 scagent.Executor().submit(int).result()
+
+    def test_binary_of_release_12_is_refused(self) -> None:
+        program = self.write("program", """\
+            #!/bin/sh
+            echo '{"ready": {"protocol": 1}}'
+            cat >/dev/null
+        """)
+        program.chmod(0o755)
+
+        with mock.patch.dict(os.environ, SCAGENT_PROGRAM=str(program)):
+            with self.assertRaisesRegex(scagent.BrokenPool, "same .* release"):
+                scagent.Executor().shutdown()
 
     def test_exit_waits_for_open_calls(self) -> None:
         script = """
